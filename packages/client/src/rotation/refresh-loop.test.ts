@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { RequestError } from '../request-error.ts';
 import { FakeClock } from './fake-clock.fixture.ts';
 import { pickRenewalDelayMs, RefreshLoop } from './refresh-loop.ts';
 
@@ -20,6 +21,27 @@ test('backs off to one attempt every 15 to 30 seconds, and reports each failure'
   await clock.advance(600_000);
   expect(errors.length).toSatisfy((count: number) => count >= 20 && count <= 41);
   expect(errors[0]).toBe('cannot renew: sealed');
+  await loop.stop();
+});
+
+test.each([
+  { code: 'unavailable', subcode: 'overloaded', isObeyed: true },
+  { code: 'rate-limited', subcode: 'rate-limit-quota', isObeyed: true },
+  { code: 'unavailable', subcode: 'clock-step', isObeyed: false },
+] as const)('waits for the Retry-After of $subcode: $isObeyed', async ({ code, subcode, isObeyed }) => {
+  const clock = new FakeClock();
+  const refusal = new RequestError({ kind: 'refused', code, subcode, message: '', retryAfterMs: 10_000 });
+  const failures: Error[] = [];
+  const task = {
+    action: 'log in',
+    run: () => Promise.reject(refusal),
+    onError: (error: Error) => failures.push(error),
+  };
+  const loop = new RefreshLoop({ ...task, schedule: clock.schedule }, 0);
+  await clock.advance(9_999);
+  expect(failures.length === 1).toBe(isObeyed);
+  await clock.advance(10_002);
+  expect(failures.length).toBeGreaterThan(1);
   await loop.stop();
 });
 

@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto';
+import { RequestError } from '../request-error.ts';
 import {
   renewalDelayMsMin,
   renewalTtlFractionMax,
@@ -115,9 +116,17 @@ export class RefreshLoop {
       this.#retryDelayMs = Math.min(longestMs * 2, retryDelayMsMax);
       const remainingMs = this.#task.getRemainingMs?.() ?? 0;
       const urgentMs = Math.max(urgentRetryDelayMsMin, remainingMs * retryLifetimeFractionMax);
-      return (remainingMs > 0 ? Math.min(longestMs, urgentMs) : longestMs) * pickBetween(0.5, 1);
+      // The jitter can halve the delay.
+      const backoffMs = Math.max(longestMs, Math.min(2 * getRetryAfterMs(error), retryDelayMsMax));
+      return (remainingMs > 0 ? Math.min(backoffMs, urgentMs) : backoffMs) * pickBetween(0.5, 1);
     }
   }
+}
+
+/** Returns the `Retry-After` of an overloaded node or a quota, or 0. Other refusals usually end sooner than theirs. */
+function getRetryAfterMs(error: unknown): number {
+  if (!(error instanceof RequestError) || error.outcome.kind !== 'refused') return 0;
+  return error.subcode === 'overloaded' || error.code === 'rate-limited' ? (error.outcome.retryAfterMs ?? 0) : 0;
 }
 
 /** Returns the delay before renewing a credential that is valid for `ttlMs`: about half of it, with jitter. */
