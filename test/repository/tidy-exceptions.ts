@@ -64,6 +64,16 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'mocks',
+    path: 'packages/client/src/attempts.test.ts',
+    because: "runs a request's minute in a queue on virtual time",
+  },
+  {
+    rule: 'mocks',
+    path: 'packages/server/src/listeners/http/http-batch.test.ts',
+    because: 'advances the timer of the heartbeats, so that their number is exact',
+  },
+  {
+    rule: 'mocks',
     path: 'packages/client/src/rotation/refresh-loop.test.ts',
     because: 'simulates a suspend below the default timer, which reads the clocks of the process',
   },

@@ -67,13 +67,15 @@ export function createBatchCollector(
 }
 
 export async function sendBatch(
-  hooks: Pick<ApiListenerHooks, 'handle' | 'onRefused' | 'onFault'>,
+  hooks: Pick<ApiListenerHooks, 'handle' | 'onRefused' | 'onFault'> & Partial<Pick<ApiListenerHooks, 'isDraining'>>,
   origin: HttpBatch['origin'],
   calls: readonly BatchedCall[],
 ): Promise<void> {
   const envelope = new IncomingMessage(new Socket());
   envelope.headers = { 'content-type': 'application/json' };
-  const body = Buffer.from(JSON.stringify({ requests: calls.map(({ item }) => item) }));
+  // The choice draws no random number, so that it does not change the meaning of a seed.
+  const heartbeats = calls.length % 2 === 1;
+  const body = Buffer.from(JSON.stringify({ requests: calls.map(({ item }) => item), heartbeats }));
   const requestIds = calls.map(({ requestId }) => requestId);
   const listener = { ...hooks, stateIndex: undefined, newRequestId: () => requestIds.shift() ?? '' };
   const unanswered = new Set(calls.keys());
@@ -84,6 +86,11 @@ export async function sendBatch(
     authenticate: () => undefined,
     write: (lines, isLast, onSent) => {
       for (const line of lines) {
+        if (line === '\n') {
+          assert(heartbeats && unanswered.size > 0, 'a batch has a heartbeat that nobody waits for');
+          assert(hooks.isDraining?.() !== true, 'an unhealthy node has sent a heartbeat');
+          continue;
+        }
         const { index, status, headers, body: text, body_base64: encoded } = JSON.parse(line);
         assert(unanswered.delete(index), 'a batch has two results for one request');
         calls[index]?.resolve({

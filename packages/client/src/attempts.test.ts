@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type RequestAttemptResult, RequestRetrier, type RequestAttemptParams } from './attempts.ts';
 import type { ClientOptions, ErrorCode, Operation } from './client.ts';
 import { EndpointPool } from './endpoints/endpoint-pool.ts';
@@ -232,15 +232,58 @@ test.each([
   expect([getIndex({ endpoint: await pool.select() }), Math.sign(probes)]).toEqual([expected, expected]);
 });
 
-test('a write without a key is cancelled at a frozen node, if its caller allows that', async () => {
-  const retrier = createRetrier({ addresses: [a, b], idempotencyKeys: 'none' }, (index) => index === 0);
-  let signal: AbortSignal | undefined;
-  const outcome = await retrier.run('write', { mayAbandon: true }, (attempt) => {
-    signal = attempt.signal;
-    return new Promise<never>(() => undefined);
+describe('a request that may queue', () => {
+  /** Returns each attempt's node, and the second at which the client has cancelled it. */
+  async function waitAtNodes(
+    { heartbeatSeconds = 0, resultSeconds = 50 },
+    isDown: (index: number) => boolean = () => false,
+  ) {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const seen = { attempts: new Array<string>(), probes: 0 };
+    const probe = (index: number): boolean => {
+      seen.probes += 1;
+      return isDown(index);
+    };
+    const retrier = createRetrier({ addresses: [a, b, c] }, probe, () => performance.now());
+    const startMs = performance.now();
+    const outcome = retrier.run<string>('write', { mayQueue: true }, (attempt) => {
+      const at = seen.attempts.push(`node ${getIndex(attempt)}`) - 1;
+      attempt.signal?.addEventListener('abort', () => {
+        seen.attempts[at] += ` until ${Math.round((performance.now() - startMs) / 1_000)}`;
+      });
+      for (let second = 2; second <= heartbeatSeconds && at === 0; second += 2)
+        setTimeout(() => attempt.onProgress?.('heartbeat'), 1_000 * second);
+      return new Promise((resolve) => setTimeout(() => resolve(applied), at === 0 ? 1_000 * resultSeconds : 10_000));
+    });
+    await vi.advanceTimersByTimeAsync(55_000);
+    return { ...seen, outcome: (await outcome).kind };
+  }
+
+  test('waits without a probe or a second attempt while heartbeats arrive', async () => {
+    expect(await waitAtNodes({ heartbeatSeconds: 50 })).toEqual({
+      attempts: ['node 0'],
+      probes: 0,
+      outcome: 'applied',
+    });
   });
-  expect(signal?.aborted).toBe(true);
-  expect(outcome).toEqual({ kind: 'unknown', message: expect.stringContaining('health check fails') });
+
+  test('leaves a node six seconds after its last heartbeat, even if the node passes its health check', async () => {
+    expect((await waitAtNodes({ heartbeatSeconds: 20 })).attempts).toEqual(['node 0 until 26', 'node 1']);
+  });
+
+  test('gets more time after a silence, so that it succeeds at slow nodes without heartbeats', async () => {
+    expect(await waitAtNodes({ resultSeconds: 10 })).toMatchObject({
+      attempts: ['node 0 until 6', 'node 1'],
+      outcome: 'applied',
+    });
+  });
+
+  test('still leaves a node whose health check fails during that time', async () => {
+    let probes = 0;
+    const { attempts } = await waitAtNodes({}, (index) => index === 1 && ++probes > 1);
+    expect(attempts).toEqual(['node 0 until 6', 'node 1 until 12', 'node 2']);
+  });
 });
 
 describe('overloaded nodes', () => {
@@ -264,15 +307,15 @@ describe('overloaded nodes', () => {
     expect([outcome, addresses]).toEqual([shed(60_000), '012']);
   });
 
-  test('keep the client, and get no retry, if the caller handles the overload', async () => {
+  test('get no retry of a request that may queue, and keep the client until the fourth refusal', async () => {
     const retrier = createRetrier({ addresses: [a, b] });
     const tried = new Array<number>();
     const send = async (attempt: RequestAttemptParams) => {
       tried.push(getIndex(attempt));
       return shed(1);
     };
-    for (const _ of [1, 2]) expect(await retrier.run('write', { retriesOverload: false }, send)).toEqual(shed(1));
-    expect(tried).toEqual([0, 0]);
+    for (const _ of [1, 2, 3, 4, 5]) expect(await retrier.run('write', { mayQueue: true }, send)).toEqual(shed(1));
+    expect(tried).toEqual([0, 0, 0, 0, 1]);
   });
 
   test('get 100 retries, and then one for every ten successes', async () => {

@@ -16,6 +16,9 @@ import type { EpochTracker } from './epoch-tracker.ts';
 import {
   attemptTimeoutMsMin,
   defaultRequestAttemptsMax,
+  heartbeatTimeoutMs,
+  queuedRequestDeadlineMs,
+  queueRefusalsPerFailover,
   requestDeadlineMsDefault,
   requestBackoffMsInitial,
   requestBackoffMsMax,
@@ -53,7 +56,12 @@ export interface RequestAttemptParams {
   readonly epochs: EpochTracker;
   /** The number of calls in a combined certificate request. */
   readonly callCount?: number | undefined;
+  /** If this is set, the transport asks the node for heartbeats. */
+  readonly onProgress?: ProgressListener | undefined;
 }
+
+/** Called when the connection is ready or a part of the response has arrived, and for each heartbeat of the node. */
+export type ProgressListener = (kind: 'transfer' | 'heartbeat') => void;
 
 export type RequestAttemptSender<Data> = (attemptContext: RequestAttemptParams) => Promise<RequestAttemptResult<Data>>;
 
@@ -119,6 +127,13 @@ export class RequestRetrier {
   readonly #options: ClientOptions;
   /** Shared by all requests, like gRPC's retry throttling (gRFC A6). */
   #retryBudget = retryBudgetMax;
+  /**
+   * The time for which a request with `mayQueue` waits for a heartbeat. It doubles until a request succeeds, because an
+   * earlier node or a buffering proxy passes on none.
+   */
+  #heartbeatTimeoutMs = heartbeatTimeoutMs;
+  /** The requests with `mayQueue` that were shed since the last one succeeded. */
+  #queueRefusals = 0;
 
   constructor(options: ClientOptions, pool: EndpointPool) {
     this.#pool = pool;
@@ -146,8 +161,11 @@ export class RequestRetrier {
     const malformed = findMalformedHeader({ token: token?.trim(), namespace });
     if (malformed !== undefined) return malformed;
     const attemptsMax = this.#options.attemptsMax ?? defaultRequestAttemptsMax;
-    const deadline =
-      performance.now() + (requestOptions.deadlineMs ?? this.#options.deadlineMs ?? requestDeadlineMsDefault);
+    const { mayQueue = false } = requestOptions;
+    const deadlineMsDefault = mayQueue
+      ? queuedRequestDeadlineMs
+      : (this.#options.deadlineMs ?? requestDeadlineMsDefault);
+    const deadline = performance.now() + (requestOptions.deadlineMs ?? deadlineMsDefault);
     let last: RequestAttemptResult<Data> = expiredResult;
     let unknownMessage: string | undefined;
     let retryAfterMs = 0;
@@ -163,12 +181,12 @@ export class RequestRetrier {
       last = faults?.get(endpoint) ?? last;
       if (faults?.has(endpoint) === true || remainingMs <= 0 || isCancelled()) break;
       const isRepeatable = isRead || idempotencyKey !== undefined;
-      const mayMove = isRepeatable && configured.length > 1 && !this.#pool.isKnownHealthy(endpoint);
+      const mayMove = isRepeatable && !mayQueue && configured.length > 1 && !this.#pool.isKnownHealthy(endpoint);
       const timeoutMs = mayMove ? limitAttemptTimeout(remainingMs) : remainingMs;
       const attempt = { ...common, endpoint, timeoutMs, idempotencyKey, attemptNumber: generateAttemptNumber() };
-      last = await (isPinned
-        ? send(attempt)
-        : this.#sendAndJudge(send, attempt, isRepeatable && count + 1 < attemptsMax, requestOptions));
+      if (isPinned) last = await send(attempt);
+      else if (mayQueue) last = await this.#sendToQueue(send, attempt);
+      else last = await this.#sendAndJudge(send, attempt, isRepeatable && count + 1 < attemptsMax);
       if (last.kind === 'applied') return this.#recordSuccess(last);
       // A node refuses an idempotency key if the request issues a credential that is not stored, such as a batch token.
       // Retry without the key, unless the caller supplied it or an earlier attempt may have been applied.
@@ -185,7 +203,7 @@ export class RequestRetrier {
       } else if (last.kind === 'refused' && !shouldRetry(last.code, isRepeatable, count, deadline)) break;
       // Other refusals, such as `no-leader`, do not come from load, and usually end sooner than their `Retry-After`.
       if (last.kind !== 'refused' || last.code !== 'unavailable') continue;
-      if (count + 1 === attemptsMax || isFinalOverload(last, requestOptions) || !this.#chargeRetry(last)) break;
+      if (count + 1 === attemptsMax || (mayQueue && isShed(last)) || !this.#chargeRetry(last)) break;
       retryAfterMs = Math.max(retryAfterMs, last.retryAfterMs ?? 0);
     }
     return toOutcome(isCancelled() ? cancelledOutcome : last, isRead ? undefined : unknownMessage);
@@ -199,18 +217,16 @@ export class RequestRetrier {
     send: RequestAttemptSender<Data>,
     attempt: RequestAttemptParams,
     mayAbandon: boolean,
-    options: RequestOptions,
   ): Promise<RequestAttemptResult<Data>> {
     const { endpoint, timeoutMs, signal } = attempt;
     const startedMs = performance.now();
-    const result = await (timeoutMs > silenceMsMax
-      ? this.#sendAndWatch(send, attempt, mayAbandon || options.mayAbandon === true, options)
-      : send(attempt));
+    const result = await (timeoutMs > silenceMsMax ? this.#sendAndWatch(send, attempt, mayAbandon) : send(attempt));
     const isLate = performance.now() - startedMs > timeoutMs / 2;
-    if (isLate && isTimeout(result) && this.#isBusy(attempt, result, options)) return result;
+    // The endpoint is only busy, so the client stays there.
+    if (isLate && isTimeout(result) && this.#pool.isKnownHealthy(endpoint)) return result;
     const isHurried = timeoutMs < attemptTimeoutMsMin && isLate;
     if (result.kind !== 'applied' && (isHurried || signal?.aborted === true)) this.#pool.recordGiveUp(endpoint);
-    else this.#pool.record(endpoint, isFinalOverload(result, options) ? { kind: 'applied' } : result);
+    else this.#pool.record(endpoint, result);
     return result;
   }
 
@@ -222,48 +238,70 @@ export class RequestRetrier {
     send: RequestAttemptSender<Data>,
     attempt: RequestAttemptParams,
     mayAbandon: boolean,
-    { emptyQueueTimeoutMs = Infinity }: RequestOptions,
   ): Promise<RequestAttemptResult<Data>> {
-    const { endpoint, signal } = attempt;
-    const startedMs = performance.now();
-    // A cancelled attempt leaves the node's queue. Before fact version 14, nothing else stops it from replacing its
-    // retry's credential.
-    const cancellation = new AbortController();
-    const cancel = (): void => cancellation.abort();
-    if (mayAbandon) signal?.addEventListener('abort', cancel);
-    let timer: NodeJS.Timeout | undefined;
-    return new Promise<RequestAttemptResult<Data>>((resolve, reject) => {
-      send(mayAbandon ? { ...attempt, signal: cancellation.signal } : attempt).then(resolve, reject);
-      const abandon = (reason: string): void => {
-        if (!mayAbandon) return;
-        resolve({ kind: 'unknown', message: `no response from ${endpoint.address.text}, ${reason}` });
-        cancel();
-      };
-      const check = async (): Promise<void> => {
-        // A subscription can end at any time, and checking for that costs no request.
-        const delayMs = this.#pool.isKnownHealthy(endpoint) ? probeIntervalMsMin : silenceMsMax;
-        timer = setTimeout(() => void check(), delayMs).unref();
-        const emptyMs = Math.min(performance.now() - startedMs, this.#pool.measureEmptyQueueMs(endpoint));
-        if (emptyMs >= emptyQueueTimeoutMs) abandon('although no delivery waits in its queue');
-        else if (await this.#pool.checkSilence(endpoint)) abandon('whose health check fails');
-      };
-      timer = setTimeout(() => void check(), silenceMsMax).unref();
-    }).finally(() => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', cancel);
-    });
+    const { endpoint } = attempt;
+    const { result, abandon } = mayAbandon
+      ? startAttempt(send, attempt)
+      : { result: send(attempt), abandon: undefined };
+    const check = async (): Promise<void> => {
+      // A subscription can end at any time, and checking for that costs no request.
+      const delayMs = this.#pool.isKnownHealthy(endpoint) ? probeIntervalMsMin : silenceMsMax;
+      timer = setTimeout(() => void check(), delayMs).unref();
+      if (await this.#pool.checkSilence(endpoint)) abandon?.('whose health check fails');
+    };
+    let timer = setTimeout(() => void check(), silenceMsMax).unref();
+    return result.finally(() => clearTimeout(timer));
   }
 
-  /** Reports whether a timeout means only that the endpoint is busy, so that the client should stay there. */
-  #isBusy(
-    { endpoint, timeoutMs }: RequestAttemptParams,
-    { code }: JudgedResult,
-    { emptyQueueTimeoutMs }: RequestOptions,
-  ): boolean {
-    if (!this.#pool.isKnownHealthy(endpoint)) return false;
-    if (emptyQueueTimeoutMs === undefined || code !== undefined) return true;
-    // A delivery got no response, although a busy node sheds one well before a long timeout.
-    return timeoutMs <= requestDeadlineMsDefault && this.#pool.measureEmptyQueueMs(endpoint) < emptyQueueTimeoutMs;
+  /** Makes an attempt of a request with `mayQueue`, and judges the endpoint by its result. */
+  async #sendToQueue<Data>(
+    send: RequestAttemptSender<Data>,
+    attempt: RequestAttemptParams,
+  ): Promise<RequestAttemptResult<Data>> {
+    const { endpoint, signal } = attempt;
+    const result = await this.#sendWithHeartbeats(send, attempt);
+    if (result.kind === 'applied') {
+      this.#heartbeatTimeoutMs = heartbeatTimeoutMs;
+      this.#queueRefusals = 0;
+    }
+    // The node has timed out after sending heartbeats, so it is only busy.
+    if (isTimeout(result) && 'code' in result && this.#pool.isKnownHealthy(endpoint)) return result;
+    const keepsPlace = isShed(result) && ++this.#queueRefusals % queueRefusalsPerFailover !== 0;
+    if (result.kind !== 'applied' && signal?.aborted === true) this.#pool.recordGiveUp(endpoint);
+    else this.#pool.record(endpoint, keepsPlace ? { kind: 'applied' } : result);
+    return result;
+  }
+
+  /** Cancels the attempt once its heartbeats have stopped. While they arrive, the endpoint needs no probe. */
+  #sendWithHeartbeats<Data>(
+    send: RequestAttemptSender<Data>,
+    attempt: RequestAttemptParams,
+  ): Promise<RequestAttemptResult<Data>> {
+    const { endpoint } = attempt;
+    let silentMs = 0;
+    let isEnded = false;
+    const check = async (): Promise<void> => {
+      // The progress may have arrived while this process was blocked.
+      if (isEnded || silentMs === 0) return;
+      if (silentMs >= this.#heartbeatTimeoutMs) {
+        this.#heartbeatTimeoutMs = 2 * silentMs;
+        abandon(`which has sent no heartbeat for ${silentMs / 1_000} seconds`);
+      } else if (await this.#pool.checkSilence(endpoint)) abandon('whose health check fails');
+    };
+    const timer = setInterval(() => {
+      silentMs += heartbeatTimeoutMs;
+      setImmediate(() => void check());
+    }, heartbeatTimeoutMs).unref();
+    const onProgress: ProgressListener = (kind) => {
+      if (kind === 'heartbeat') this.#pool.recordHeartbeat(endpoint, true);
+      silentMs = 0;
+      if (!isEnded) timer.refresh();
+    };
+    const { result, abandon } = startAttempt(send, { ...attempt, onProgress });
+    return result.finally(() => {
+      isEnded = true;
+      clearInterval(timer);
+    });
   }
 
   /**
@@ -298,6 +336,29 @@ export class RequestRetrier {
 }
 
 /**
+ * Starts an attempt. `abandon` makes its result `unknown`, and cancels it. A cancelled attempt leaves the node's queue.
+ * Before fact version 14, nothing else stops it from replacing its retry's credential.
+ */
+function startAttempt<Data>(
+  send: RequestAttemptSender<Data>,
+  attempt: RequestAttemptParams,
+): { readonly result: Promise<RequestAttemptResult<Data>>; readonly abandon: (reason: string) => void } {
+  const { endpoint, signal } = attempt;
+  const cancellation = new AbortController();
+  const cancel = (): void => cancellation.abort();
+  signal?.addEventListener('abort', cancel);
+  let abandon: (reason: string) => void = () => undefined;
+  const result = new Promise<RequestAttemptResult<Data>>((resolve, reject) => {
+    abandon = (reason) => {
+      resolve({ kind: 'unknown', message: `no response from ${endpoint.address.text}, ${reason}` });
+      cancel();
+    };
+    send({ ...attempt, signal: cancellation.signal }).then(resolve, reject);
+  });
+  return { result: result.finally(() => signal?.removeEventListener('abort', cancel)), abandon };
+}
+
+/**
  * Returns the microseconds since the Unix epoch, on a clock that never goes back within this process.
  * A count would start again when the caller repeats its idempotency key in another call, client or process.
  */
@@ -323,8 +384,8 @@ function isTimeout(result: RequestAttemptResult<unknown>): boolean {
     : result.kind === 'refused' && result.code === 'deadline-exceeded';
 }
 
-function isFinalOverload(result: RequestAttemptResult<unknown>, { retriesOverload }: RequestOptions): boolean {
-  return retriesOverload === false && result.kind === 'refused' && result.subcode === 'overloaded';
+function isShed(result: RequestAttemptResult<unknown>): boolean {
+  return result.kind === 'refused' && result.subcode === 'overloaded';
 }
 
 /** A node can time out before the request does, for example while it leaves the cluster. */

@@ -22,6 +22,8 @@ export interface BatchProtocol<Request, Result> {
   /** Returns an upper bound of the request's bytes in a batch, or undefined if it must be sent by itself. */
   readonly measure: (request: Request) => number | undefined;
   readonly sendAlone: (request: Request) => Promise<Result>;
+  /** Returns true if the request is sent in a batch even if there is no other. */
+  readonly needsBatch?: (request: Request) => boolean;
   /** Returns true if the request may wait for an external system. Its silence then does not suggest a busy node. */
   readonly isExternal?: (request: Request) => boolean;
   /**
@@ -178,7 +180,8 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
 
   /** Settles every call. Never rejects. */
   async #dispatch(calls: readonly Call<Request, Result>[], onProgress: () => void): Promise<void> {
-    if (calls.length > 1 && this.#isSupported()) {
+    const isBatch = calls.length > 1 || calls.some(({ request }) => this.#protocol.needsBatch?.(request) === true);
+    if (isBatch && this.#isSupported()) {
       try {
         const result = await this.#sendBatch(calls, onProgress);
         if (result !== 'unsupported') return calls.forEach((call) => call.settle(result));

@@ -130,20 +130,13 @@ export interface RequestOptions extends CallOptions {
   /** Wraps the response in a single-use token with this TTL. */
   readonly wrapSeconds?: number;
   /**
-   * If false, the refusal of an overloaded node is returned at once, and the client stays at that node.
-   * The caller obeys `retryAfterMs`.
+   * If true, the request waits at a busy node instead of trying the others, for 55 seconds unless `deadlineMs` is set.
+   * The client asks the node for heartbeats, and leaves it if they stop. A write without an idempotency key is then
+   * `unknown`. If the node sheds the request, the client usually stays there, and the caller obeys `retryAfterMs`.
+   *
+   * Heartbeats need HTTP and batches. Without them, a slow request is repeated with a growing time limit.
    */
-  readonly retriesOverload?: boolean;
-  /**
-   * If true, a write without an idempotency key stops waiting for a silent node that fails its health check, and is
-   * `unknown`.
-   */
-  readonly mayAbandon?: boolean;
-  /**
-   * For the agent's deliveries, with `mayAbandon`. If the node has reported an empty delivery queue for this long
-   * during an attempt, the response counts as lost, and the client leaves the node.
-   */
-  readonly emptyQueueTimeoutMs?: number;
+  readonly mayQueue?: boolean | undefined;
 }
 
 /**

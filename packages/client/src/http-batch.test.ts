@@ -62,6 +62,22 @@ test('combines concurrent calls, and sends lone, large and streaming requests by
   expect(seen.received.slice(3).map(String).toSorted()).toEqual(['e', 'large', 'sys/monitor']);
 });
 
+test('a lone request that may queue is sent in a batch, whose heartbeats show that the node is healthy', async () => {
+  const responses: ServerResponse[] = [];
+  const server = createServer((request, response) => {
+    void text(request).then((body) => {
+      responses.push(response.writeHead(200, ndjson));
+      if (JSON.parse(body).heartbeats === true) response.write('\n');
+    });
+  });
+  const client = openHttpClient({ addresses: [`http://127.0.0.1:${await listen(server)}`] });
+  onTestFinished(client.close);
+  const outcome = client.request('write', 'a', {}, { mayQueue: true });
+  await expect.poll(() => client.endpoints.configured[0].heartbeatAtMs).toBeGreaterThan(0);
+  responses[0]?.end(`\n${line(0)}`);
+  expect([(await outcome).kind, responses.length]).toEqual(['applied', 1]);
+});
+
 test('splits calls at the limits of a batch', async () => {
   const { client, seen, write } = await start(answer);
   await write(...Array.from({ length: 130 }, String));

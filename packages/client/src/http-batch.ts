@@ -1,5 +1,6 @@
 // The client's side of `POST /v1/sys/batch`.
 import type { IncomingMessage } from 'node:http';
+import type { ProgressListener } from './attempts.ts';
 import { CallCombiner, type OutgoingBatch } from './call-combiner.ts';
 import {
   formatTimeout,
@@ -23,6 +24,7 @@ export function combineHttpRequests(
     {
       address,
       measure,
+      needsBatch: wantsHeartbeats,
       isExternal: isAboutLease,
       sendAlone: async (request) => await send({ ...request, headers: updateTimeout(request) }),
       sendBatch: (batch) => sendBatch(send, batch),
@@ -51,6 +53,10 @@ function measure(request: HttpRequest): number | undefined {
   return bytes > batchItemBytesMax ? undefined : bytes;
 }
 
+function wantsHeartbeats({ onProgress }: HttpRequest): boolean {
+  return onProgress !== undefined;
+}
+
 /** A read has an idempotency key if it may create a lease. */
 function isAboutLease({ method, target, headers }: HttpRequest): boolean {
   return target.startsWith('/v1/sys/leases/') || (method === 'GET' && 'Idempotency-Key' in headers);
@@ -66,16 +72,27 @@ function updateTimeout({ headers, timeoutMs }: HttpRequest): HttpRequest['header
 }
 
 async function sendBatch(send: Send, batch: Batch): Promise<HttpRequestResult | 'unsupported'> {
+  let requests: readonly HttpRequest[] = [];
+  const onProgress: ProgressListener = (kind) => {
+    for (const request of requests) request.onProgress?.(kind);
+  };
   const result = await send({
     method: 'POST',
     target: '/v1/sys/batch',
     headers: { 'Content-Type': 'application/json', 'X-Vault-Request': 'true' },
-    body: () => JSON.stringify({ requests: batch.takeRequests().map(toItem) }),
+    body: () => {
+      requests = batch.takeRequests();
+      onProgress('transfer');
+      return JSON.stringify({
+        requests: requests.map(toItem),
+        heartbeats: requests.some(wantsHeartbeats) || undefined,
+      });
+    },
     timeoutMs: batch.timeoutMs,
     signal: batch.signal,
     readResponse: (response, end) =>
       response.statusCode === 200 && response.headers['content-type']?.startsWith('application/x-ndjson') === true
-        ? readResults(response, batch, end)
+        ? readResults(response, { ...batch, onProgress }, end)
         : readResponseBody(response, end),
   });
   // A proxy that has passed the batch on may return 408, 409 or 5xx. These apply to each request, as does a rate limit.
@@ -83,15 +100,21 @@ async function sendBatch(send: Send, batch: Batch): Promise<HttpRequestResult | 
   return result.status >= 300 ? 'unsupported' : { kind: 'lost', message: 'the response to a batch has no results' };
 }
 
-/** Delivers each line as it arrives. Requests without a line are lost. */
-function readResults(response: IncomingMessage, batch: Batch, end: (result: HttpRequestResult) => void): void {
+/** Delivers each line as it arrives. Requests without a line are lost. An empty line is a heartbeat. */
+function readResults(
+  response: IncomingMessage,
+  batch: Batch & { readonly onProgress: ProgressListener },
+  end: (result: HttpRequestResult) => void,
+): void {
   let partial = '';
   response.setEncoding('utf8');
   response.on('data', (chunk: string) => {
     const lines = chunk.split('\n');
     lines[0] = partial + lines[0];
     partial = lines.pop() ?? '';
-    if (!lines.every((line) => deliverResult(line, batch))) response.destroy(new Error('malformed result in a batch'));
+    batch.onProgress(lines.includes('') ? 'heartbeat' : 'transfer');
+    if (!lines.every((line) => line === '' || deliverResult(line, batch)))
+      response.destroy(new Error('malformed result in a batch'));
     // Base64 and escapes make a line longer than its body.
     else if (partial.length > 2 * responseBytesMax)
       response.destroy(new Error(`response exceeds ${responseBytesMax} bytes`));

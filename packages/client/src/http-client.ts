@@ -261,6 +261,7 @@ function buildHttpRequest(
     timeoutMs: attemptContext.timeoutMs,
     signal: attemptContext.signal,
     callCount: attemptContext.callCount,
+    onProgress: attemptContext.onProgress,
   };
 }
 

@@ -23,10 +23,8 @@ interface EventListeners {
   readonly onEvent: (event: string) => void;
   /** Called when the node reports that the cluster's members have changed. */
   readonly onMembersChange?: () => void;
-  /**
-   * Called when the node has answered a ping. `isQueueEmpty` is true if it reports that no delivery waits for its turn.
-   */
-  readonly onPong?: (isQueueEmpty: boolean) => void;
+  /** Called when the node has answered a ping. */
+  readonly onPong?: () => void;
   readonly signal: AbortSignal;
   /** Once this tracker has seen a later epoch than the node's, the next event or ping ends the subscription. */
   readonly epochs?: EpochTracker | undefined;
@@ -67,7 +65,7 @@ export function subscribeToEvents(
     });
     socket.on('open', () => terminateOnSilence(socket)).on('open', () => onOpen?.());
     socket.on('pong', (data) => (data.toString() === 'members' ? onMembersChange?.() : recordActivity(undefined)));
-    if (onPong !== undefined) watchPongs(socket, onPong);
+    socket.on('pong', () => onPong?.());
     socket.on('ping', (data) => recordActivity(data.toString()));
     socket.on('message', (data: Buffer) => {
       const text = data.toString();
@@ -93,16 +91,6 @@ export function subscribeToEvents(
       resolve({ kind: 'ended', code, reason: reason.toString(), position });
     });
     if (signal.aborted) stop();
-  });
-}
-
-/** A node reports the state of its delivery queue only when that changes. */
-function watchPongs(socket: WebSocket, onPong: (isQueueEmpty: boolean) => void): void {
-  let isQueueEmpty = false;
-  socket.on('pong', (data) => {
-    const text = data.toString();
-    if (text.startsWith('queue-')) isQueueEmpty = text === 'queue-empty';
-    onPong(isQueueEmpty);
   });
 }
 

@@ -9,6 +9,7 @@ import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 import type { Address } from './addresses.ts';
+import type { ProgressListener } from './attempts.ts';
 import { responseBytesMax, socketsPerNodeMax } from './limits.ts';
 import { type SelectProxy, useProxy } from './proxy-tunnel.ts';
 
@@ -98,6 +99,8 @@ export interface HttpRequest {
   /** The number of calls in a combined certificate request. */
   readonly callCount?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Asks for heartbeats, which only a batch has. */
+  readonly onProgress?: ProgressListener | undefined;
 }
 
 /** A request whose body is built when the connection is ready, and whose response its sender reads. */

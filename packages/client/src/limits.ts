@@ -1,5 +1,14 @@
 /** Default request deadline: longer than a leader election, but short enough not to stall the calling service. */
 export const requestDeadlineMsDefault = 10_000;
+/**
+ * Default deadline of a request with `mayQueue`. It is below the 60 seconds after which many load balancers end a
+ * request.
+ */
+export const queuedRequestDeadlineMs = 55_000;
+/** Time without a heartbeat after which such a request leaves its node. A node sends one every two seconds. */
+export const heartbeatTimeoutMs = 6_000;
+/** Such requests stay at a node that sheds them, but one in this many consecutive refusals moves the client. */
+export const queueRefusalsPerFailover = 4;
 /** Default attempt limit per request: about five attempts per node in a three-node cluster, to ride out an election. */
 export const defaultRequestAttemptsMax = 16;
 /** Delay before retrying a request once every address has failed. Doubles each round, up to `requestBackoffMsMax`. */

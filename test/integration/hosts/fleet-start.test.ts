@@ -5,6 +5,7 @@ import type { Requester } from '@lockstep/agent/workload/options';
 import { type RequestAttemptResult, type RequestAttemptSender, RequestRetrier } from '@lockstep/client/attempts';
 import type { JsonObject } from '@lockstep/client/client';
 import { EndpointPool } from '@lockstep/client/endpoints/endpoint-pool';
+import { batchHeartbeatIntervalMs } from '@lockstep/server/listeners/limits';
 import { DeliveryQueue } from '@lockstep/server/request/overload/delivery-queue';
 import { expect, onTestFinished, test, vi } from 'vitest';
 
@@ -13,15 +14,17 @@ const elapse = (ms: number): Promise<void> => new Promise((resolve) => void setT
 
 type Serve = (path: string, data: JsonObject, deadlineMs: number) => Promise<RequestAttemptResult<JsonObject>>;
 
-/** Returns a host's client. Its subscription reports the state of the queue with each heartbeat. */
-function connect(queue: DeliveryQueue, serve: Serve): Requester {
+/** Returns a host's client. The node sends heartbeats while a request waits. */
+function connect(serve: Serve): Requester {
   const options = { addresses: ['127.0.0.1'], attemptsMax: 1 };
   const pool = new EndpointPool(options, 'http', async () => ({ status: 200, body: {} }));
   const retrier = new RequestRetrier(options, pool);
-  setInterval(() => pool.recordHeartbeat(pool.configured[0], true, queue.isEmpty), 3_000);
   return {
     request: (operation, path, data = {}, requestOptions = {}) =>
-      retrier.run(operation, requestOptions, ({ timeoutMs }) => serve(path, data, timeoutMs)),
+      retrier.run(operation, requestOptions, ({ timeoutMs, onProgress }) => {
+        const timer = setInterval(() => onProgress?.('heartbeat'), batchHeartbeatIntervalMs);
+        return serve(path, data, timeoutMs).finally(() => clearInterval(timer));
+      }),
   };
 }
 
@@ -57,7 +60,7 @@ function createFleet() {
   const startHost = async (hostId: string) => {
     const schedule = new PollSchedule(60_000);
     const client = new DeliveryClient(
-      connect(queue, (...request) => serve(hostId, ...request)),
+      connect((...request) => serve(hostId, ...request)),
       { log: () => (seen.warnings += 1), onFirstResponse: () => schedule.noteStart() },
     );
     const deliver = (held?: string): Promise<unknown> =>
@@ -102,20 +105,15 @@ test('a host that has begun receives a further service before the hosts that wai
   expect(await finished).toBeLessThan(10);
 });
 
-test.each([
-  { host: 'new', isQueueEmpty: true, seconds: 11 },
-  { host: 'running', isQueueEmpty: true, seconds: 8 },
-  { host: 'new', isQueueEmpty: false, seconds: 55 },
-])('a $host host leaves a node that loses its response after $seconds s', async ({ host, isQueueEmpty, seconds }) => {
+test.each(['new', 'running'])('a %s host leaves a node that loses its response after six seconds', async (host) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const options = { addresses: ['127.0.0.1', '127.0.0.2'] };
   const pool = new EndpointPool(options, 'http', async () => ({ status: 200, body: {} }));
   const [lossy] = pool.configured;
-  const recordHeartbeat = (): void => pool.recordHeartbeat(lossy, true, isQueueEmpty);
   pool.record(lossy, { kind: 'applied' });
-  pool.recordHeartbeat(lossy, true, host === 'running');
-  setInterval(recordHeartbeat, 3_000);
+  // The host's subscription still works.
+  setInterval(() => pool.recordHeartbeat(lossy, true), 3_000);
   const send: RequestAttemptSender<JsonObject> = async ({ endpoint, timeoutMs }) => {
     if (endpoint !== lossy) return { kind: 'applied', data: { services: [{ absent: true }] }, address: '' };
     await elapse(timeoutMs);
@@ -128,9 +126,9 @@ test.each([
     { log: (_level, message) => logged.push(message) },
   );
   const delivery = client.request({ name: 'orders', held: host === 'running' ? 'tag' : undefined }, signal);
-  await vi.advanceTimersByTimeAsync(1_000 * (seconds - 1));
+  await vi.advanceTimersByTimeAsync(5_000);
   expect(logged).toEqual([]);
-  await vi.advanceTimersByTimeAsync(3_000);
+  await vi.advanceTimersByTimeAsync(2_000);
   expect(logged).toEqual([expect.stringContaining('repeating a delivery: no response')]);
   expect(await pool.select()).not.toBe(lossy);
   await vi.advanceTimersByTimeAsync(10_000);

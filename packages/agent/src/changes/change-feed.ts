@@ -42,13 +42,21 @@ export class ChangeFeeds {
     return [...this.#feeds.values()].filter(({ isConnected }) => isConnected).length;
   }
 
-  /** Returns a function that watches paths with the token of `session`. */
-  getWatcher(session: Subscriber): WatchChanges {
+  /**
+   * Returns a function that watches paths with the token of `session`.
+   *
+   * @param position - Postpones a new subscription until the watchers have read their values, because a waiting host's
+   *   subscription only adds to a node's load. It resolves with an event position that precedes those reads, or with
+   *   undefined if that is unknown.
+   */
+  getWatcher(session: Subscriber, position?: Promise<string | undefined>): WatchChanges {
     return (apiPath, notify) => {
       const feed = this.#feeds.get(session) ?? new ChangeFeed(this.#connection, session, this.#log);
       this.#feeds.set(session, feed);
       const watch = { apiPath, notify };
       feed.watches.add(watch);
+      if (position === undefined) feed.start('');
+      else void position.then((after) => feed.start(after));
       return () => {
         if (!feed.watches.delete(watch) || feed.watches.size > 0) return;
         this.#feeds.delete(session);
@@ -72,8 +80,12 @@ class ChangeFeed {
    * apart.
    */
   #recordEnd: (() => void) | undefined;
-  /** The ID of the event after which the subscription resumes, on any node. */
-  #position = '';
+  #isStarted = false;
+  /**
+   * The ID of the event after which the subscription resumes, on any node. An empty one means the time of the
+   * subscription. It is undefined if events may have been missed, so that all watchers must read again.
+   */
+  #position: string | undefined;
   #loggedMessage = '';
 
   constructor(connection: Connection, session: Subscriber, log: Log) {
@@ -83,8 +95,16 @@ class ChangeFeed {
     // Requests report an outage, so a subscription that fails for the same reason is retried silently.
     this.#loop = new RefreshLoop(
       { action: 'subscribe', onError: () => undefined, run: (signal) => this.#run(signal) },
-      0,
+      Infinity,
     );
+  }
+
+  /** Subscribes from a position. Later calls have no effect. */
+  start(position: string | undefined): void {
+    if (this.#isStarted) return;
+    this.#isStarted = true;
+    this.#position = position;
+    this.#loop.wake();
   }
 
   close(): void {
@@ -106,10 +126,9 @@ class ChangeFeed {
     }
     if (result.kind === 'not-sent' || result.kind === 'lost') throw new Error(result.message);
     if (result.status >= 500) throw new Error(`status ${result.status}`);
-    if (result.headers['x-lockstep-error'] === 'failed-precondition' && this.#position !== '') {
+    if (result.headers['x-lockstep-error'] === 'failed-precondition' && this.#position) {
       // The cluster no longer has the events that were missed.
-      this.#position = '';
-      for (const { apiPath } of this.watches) this.#noteChange(apiPath);
+      this.#position = undefined;
       return randomInt(resubscribeDelayMsMax);
     }
     // The token may have been refused because it is revoked. The session's next request then replaces it.
@@ -134,14 +153,15 @@ class ChangeFeed {
     let removeSubscription: (() => void) | undefined;
     const onMembersChange = (): void => members.noteChange();
     const moved = new AbortController();
-    const onPong = (isQueueEmpty: boolean): void => {
-      endpoints.recordHeartbeat(endpoint, true, isQueueEmpty);
+    const onPong = (): void => {
+      endpoints.recordHeartbeat(endpoint, true);
       if (endpoints.needsHeartbeatElsewhere(endpoint)) moved.abort();
     };
     const onOpen = (): void => {
       this.isConnected = true;
       endpoints.record(endpoint, { kind: 'applied' });
-      onPong(false);
+      onPong();
+      if (this.#position === undefined) for (const { apiPath } of this.watches) this.#noteChange(apiPath);
       removeSubscription = members.addSubscription();
       this.#logChange('subscribed to changes');
     };

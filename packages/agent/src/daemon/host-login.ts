@@ -67,6 +67,8 @@ export class HostLogin {
       refusalHint:
         host &&
         `the host "${host}" may have been removed or contained; see lockstep host list, and run lockstep agent enroll with a new invitation`,
+      // A fleet logs in at once. An agent that is not enrolled may use a Vault server, which sends no heartbeats.
+      mayQueue: host !== undefined,
       saved: tokens,
       health: this.#health,
       onChange: () => this.#saving.wake(),

@@ -3,7 +3,14 @@ import {
   createAuthenticatedClient,
   type LoginConfig,
 } from '@lockstep/client/authenticated-client';
-import type { AppliedOutcome, Client, ClientOptions, JsonObject, Outcome } from '@lockstep/client/client';
+import type {
+  AppliedOutcome,
+  Client,
+  ClientOptions,
+  JsonObject,
+  Outcome,
+  RequestOptions,
+} from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import type { BackgroundOptions } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
@@ -23,6 +30,8 @@ export interface SessionOptions extends BackgroundOptions, Pick<LoginConfig, 'on
   readonly refusalHint?: string | undefined;
   /** Runs in place of each login, for a caller that can replace the credentials which `logIn` reads. */
   readonly wrapLogin?: ((logIn: () => Promise<Outcome>) => Promise<Outcome>) | undefined;
+  /** Makes a login wait at a busy node. See `RequestOptions.mayQueue`. */
+  readonly mayQueue?: boolean | undefined;
 }
 
 export interface Session extends AuthenticatedClient {
@@ -47,15 +56,18 @@ export interface Session extends AuthenticatedClient {
  * @param client - May be shared by many sessions. The caller must close it.
  */
 export function openSession(client: Client, options: SessionOptions): Session {
-  const { connection, onError, onToken } = options;
+  const { connection, mayQueue, onError, onToken } = options;
   const login = addUnwrapping(client, options.login);
   const path = getLoginPath(login);
   let { savedToken } = options;
+  const closed = new AbortController();
+  // The agent must not wait for a queue before it stops. Other logins finish, because they may use up a secret ID.
+  const loginOptions = mayQueue === true ? { mayQueue, signal: closed.signal } : {};
   const adoptGivenToken = createTokenAdopter(client);
   const logIn = async (): Promise<Outcome> => {
     if (login.method === 'token') return await adoptGivenToken(await login.token());
     if (savedToken !== undefined) {
-      const outcome = await adoptToken(client, savedToken.revealText());
+      const outcome = await adoptToken(client, savedToken.revealText(), loginOptions);
       if (isTransientFailure(outcome)) return outcome;
       savedToken = undefined;
       if (outcome.kind === 'applied') return outcome;
@@ -65,7 +77,7 @@ export function openSession(client: Client, options: SessionOptions): Session {
   const sendCredentials = async (): Promise<Outcome> => {
     // The credentials are read only now, because a used secret ID may have been deleted.
     const data = await buildLoginFields(login);
-    const outcome = await request('write', path, data);
+    const outcome = await request('write', path, data, loginOptions);
     return outcome.kind === 'applied'
       ? outcome
       : { ...outcome, message: `cannot log in at ${path}: ${explainFailedLogin(outcome, data, options.refusalHint)}` };
@@ -88,6 +100,10 @@ export function openSession(client: Client, options: SessionOptions): Session {
   let ownsToken = login.method !== 'token';
   return {
     ...session,
+    close: () => {
+      closed.abort();
+      session.close();
+    },
     hasUseLimit,
     getUnlimitedToken: () => {
       const token = last?.auth?.['client_token'];
@@ -134,8 +150,8 @@ function createTokenAdopter(client: Client): (token: string) => Promise<Outcome>
 }
 
 /** Looks up an existing token, and returns it in the form of a login's response. */
-async function adoptToken(client: Client, token: string): Promise<Outcome> {
-  const outcome = await client.request('read', 'auth/token/lookup-self', {}, { token });
+async function adoptToken(client: Client, token: string, options: RequestOptions = {}): Promise<Outcome> {
+  const outcome = await client.request('read', 'auth/token/lookup-self', {}, { ...options, token });
   if (outcome.kind !== 'applied') return outcome;
   const { ttl, renewable, num_uses, expire_time: expiry } = outcome.data;
   // The TTL is rounded down, and 0 would mean that the token never expires.

@@ -9,7 +9,6 @@ const applied = (data: JsonObject): Outcome => ({ kind: 'applied', data, address
 /** `sent` has the names of each request's services, or else its path. */
 function open(respond: (names: readonly string[]) => Outcome) {
   const sent: string[] = [];
-  const timeouts: (number | undefined)[] = [];
   const timers = new Map<() => void, number>();
   const schedule = (ms: number, work: () => void) => {
     timers.set(work, ms);
@@ -24,8 +23,7 @@ function open(respond: (names: readonly string[]) => Outcome) {
   };
   const client = new DeliveryClient(
     {
-      request: async (_operation, path, { services } = {}, options) => {
-        timeouts.push(options?.deadlineMs);
+      request: async (_operation, path, { services } = {}) => {
         const names = Array.isArray(services) ? services.map(({ name }) => name) : [];
         sent.push(names.join() || path);
         return respond(names);
@@ -34,7 +32,7 @@ function open(respond: (names: readonly string[]) => Outcome) {
     { schedule },
   );
   onTestFinished(() => client.stop());
-  return { client, sent, timeouts, runTimers };
+  return { client, sent, runTimers };
 }
 
 test('a service that is always deferred does not keep the first place', async () => {
@@ -64,30 +62,18 @@ test.each<[string, Outcome, number]>([
   expect(sent).toHaveLength(count);
 });
 
-test.each([
-  { held: undefined, expected: [55_000, undefined] },
-  { held: 'tag', expected: [undefined, undefined] },
-])('the first delivery has a long timeout if the host holds nothing: $held', async ({ held, expected }) => {
-  const { client, timeouts, runTimers } = open(() => applied({ services: [{ absent: true }] }));
-  for (const name of ['orders', 'billing']) await Promise.all([client.request({ name, held }, signal), runTimers(20)]);
-  expect(timeouts).toEqual(expected);
-});
-
-test("a running host obeys a quota's Retry-After, and then has the long timeout for eight deliveries", async () => {
-  const { client, timeouts, runTimers } = open(() =>
-    timeouts.length === 2
-      ? { kind: 'refused', code: 'rate-limited', message: '', retryAfterMs: 60_000 }
-      : applied({ services: [{ absent: true }] }),
-  );
-  const poll = (): Promise<unknown> => {
-    void client.request({ name: 'orders', held: 'tag' }, signal);
-    return runTimers(60_000);
-  };
-  for (const _ of [1, 2]) await poll();
-  expect(timeouts).toEqual([undefined, undefined]);
+test("a running host obeys a quota's Retry-After", async () => {
+  const { client, sent, runTimers } = open(() => ({
+    kind: 'refused',
+    code: 'rate-limited',
+    message: '',
+    retryAfterMs: 60_000,
+  }));
+  client.request({ name: 'orders', held: 'tag' }, signal).catch(() => undefined);
+  await runTimers(60_000);
+  expect(sent).toHaveLength(1);
   await runTimers(61_000);
-  for (let count = 0; count < 8; count++) await poll();
-  expect(timeouts.slice(2)).toEqual([...Array(8).fill(55_000), undefined]);
+  expect(sent.length).toBeGreaterThan(1);
 });
 
 test('a large report fails without the services', async () => {

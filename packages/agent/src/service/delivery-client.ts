@@ -15,16 +15,7 @@ import {
 } from '@lockstep/reports/host-delivery';
 import type { Log } from '../workload/item-health.ts';
 import type { Requester } from '../workload/options.ts';
-import {
-  carriedReportLengthMax,
-  deliveryCollectionMs,
-  emptyQueueTimeoutMs,
-  failuresPerFailover,
-  queuedDeliveriesPerOverload,
-  queuedDeliveryTimeoutMs,
-  retryAfterJitterMs,
-  retryAfterMsMax,
-} from './limits.ts';
+import { carriedReportLengthMax, deliveryCollectionMs, retryAfterJitterMs, retryAfterMsMax } from './limits.ts';
 
 /** One service's part of a response. */
 export interface ServiceResponse {
@@ -57,6 +48,9 @@ interface Call<Request, Result> {
 export class DeliveryClient {
   /** Whether the cluster has answered a request of this process. */
   hasResponse = false;
+  readonly #firstPosition = Promise.withResolvers<string | undefined>();
+  /** The `events_after` of the latest response, or else of the first. A node of 0.1.0-rc.2 sends none. */
+  eventPosition: Promise<string | undefined> = this.#firstPosition.promise;
   readonly #host: Requester;
   readonly #log: Log | undefined;
   readonly #onFirstResponse: (() => void) | undefined;
@@ -66,7 +60,6 @@ export class DeliveryClient {
   /** False while a request is scheduled or in flight. */
   #isIdle = true;
   #failures = 0;
-  #successesSinceOverload = Infinity;
   /** Whether the next request waits after a failure other than an overload. */
   #isBackingOff = false;
 
@@ -139,25 +132,17 @@ export class DeliveryClient {
     };
     // A service that fills each response, or makes it fail, must not stay ahead of the others.
     for (const first of services.slice(0, 1)) if (this.#services.delete(first)) this.#services.add(first);
-    const retriesOverload = (this.#failures + 1) % failuresPerFailover === 0;
-    const mayWait = services.length > 0 && (!running || this.#successesSinceOverload < queuedDeliveriesPerOverload);
-    const outcome = await this.#host.request('write', deliveryPath, data, {
-      signal,
-      idempotencyKeys: 'none',
-      retriesOverload,
-      mayAbandon: true,
-      // After a failure, the next request gets its whole timeout, which a large response on a slow link needs.
-      emptyQueueTimeoutMs: this.#failures % 2 === 0 ? emptyQueueTimeoutMs : Infinity,
-      ...(mayWait && { deadlineMs: queuedDeliveryTimeoutMs }),
-    });
+    const options = { signal, idempotencyKeys: 'none', mayQueue: true } as const;
+    const outcome = await this.#host.request('write', deliveryPath, data, options);
     if (outcome.kind !== 'applied') return this.#fail(outcome);
     const host = decodeResponse(outcome.data, services.length);
     if (host === undefined)
       return this.#fail({ kind: 'unknown', message: `${deliveryPath} returned a malformed response` });
     if (!running) this.#onFirstResponse?.();
     this.hasResponse = true;
+    this.#firstPosition.resolve(host.events_after);
+    this.eventPosition = Promise.resolve(host.events_after);
     this.#failures = 0;
-    this.#successesSinceOverload += 1;
     report?.resolve(host);
     for (const [index, result] of host.services.entries())
       if (!('deferred' in result)) services[index]?.resolve({ host, result });
@@ -180,7 +165,6 @@ export class DeliveryClient {
       for (const { reject } of [...this.#services, ...this.#reports]) reject(error);
     else if (!isOverload) this.#log?.('warn', `repeating a delivery: ${outcome.message}`);
     this.#isBackingOff = !isOverload;
-    if (isOverload) this.#successesSinceOverload = 0;
     if (!isOverload || outcome.retryAfterMs === undefined) throw error;
     return Math.min(outcome.retryAfterMs, retryAfterMsMax) + randomInt(retryAfterJitterMs);
   }

@@ -245,7 +245,7 @@ export class HostService implements Workload {
       deliveries.noteChange();
       this.#loop.wake();
     };
-    const watch = this.#context.changes.getWatcher(login.host);
+    const watch = this.#context.changes.getWatcher(login.host, deliveries.eventPosition);
     const stops = this.#stops;
     this.#stops = [getDefinitionPath(service), ...new Set(apiPaths)].map((path) => watch(path, notify));
     for (const stop of stops) stop();

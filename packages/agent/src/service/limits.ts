@@ -33,28 +33,8 @@ export const lostSourceCheckIntervalMs = 1_000;
 export const deliveryCollectionMs = 4;
 /** Maximum `Retry-After` that the agent obeys. An overloaded node asks for no more. */
 export const retryAfterMsMax = 180_000;
-/**
- * Timeout of a delivery that is likely to wait in a node's queue: a host's first, and those after an overload. It is
- * below the 60 seconds after which many load balancers end a request.
- * The host still leaves a node whose health check fails.
- */
-export const queuedDeliveryTimeoutMs = 55_000;
-/**
- * Timeout of a delivery while its node reports an empty queue.
- * It lies between the six seconds after which a delivery's slow write fails, and the usual timeout of ten.
- */
-export const emptyQueueTimeoutMs = 8_000;
-/**
- * Successful deliveries that have `queuedDeliveryTimeoutMs` after an overload.
- * A fleet's start lasts several polls, and each would otherwise be shed first.
- */
-export const queuedDeliveriesPerOverload = 8;
 /** `Retry-After` has whole seconds, so the hosts that get the same value spread over one second. */
 export const retryAfterJitterMs = 1_000;
-/**
- * A host keeps its place at an overloaded node, but one in this many consecutive failures lets it try the other nodes.
- */
-export const failuresPerFailover = 4;
 /**
  * Largest report, as JSON, that a delivery carries. An audit device can refuse a long line, which must not stop the
  * services.

@@ -16,7 +16,7 @@ export interface SavedToken {
   readonly expiresMs?: number | undefined;
 }
 
-export interface SavedSessionOptions extends Pick<SessionOptions, 'refusalHint' | 'firstLogin' | 'wrapLogin'> {
+export interface SavedSessionOptions extends Pick<SessionOptions, 'refusalHint' | 'firstLogin' | 'wrapLogin' | 'mayQueue'> {
   readonly login: LoginMethod;
   /** The result of `save`. */
   readonly saved: readonly SavedToken[];

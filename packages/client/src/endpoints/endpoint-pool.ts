@@ -117,19 +117,12 @@ export class EndpointPool {
   }
 
   /**
-   * Notes that a subscription at the endpoint has opened or answered a ping, or else that it has ended.
+   * Notes that a subscription at the endpoint has opened or answered a ping, or that a request has had a heartbeat.
    *
-   * @param isQueueEmpty - True if the node reports that no delivery waits for its turn.
+   * @param isOpen - False if the subscription has ended instead.
    */
-  recordHeartbeat(endpoint: Endpoint, isOpen: boolean, isQueueEmpty = false): void {
-    endpoint.queueEmptySinceMs = isQueueEmpty ? this.#now() - this.measureEmptyQueueMs(endpoint) : undefined;
+  recordHeartbeat(endpoint: Endpoint, isOpen: boolean): void {
     endpoint.heartbeatAtMs = isOpen ? this.#now() : -Infinity;
-  }
-
-  /** Returns for how long the endpoint's heartbeats have reported an empty delivery queue, without a gap. */
-  measureEmptyQueueMs(endpoint: Endpoint): number {
-    const sinceMs = endpoint.queueEmptySinceMs;
-    return sinceMs !== undefined && this.#hasHeartbeat(endpoint) ? this.#now() - sinceMs : 0;
   }
 
   /**
@@ -143,7 +136,7 @@ export class EndpointPool {
 
   /**
    * Reports whether a late response means only that the endpoint is busy.
-   * A node that fails its health checks ends its subscriptions.
+   * A node that fails its health checks ends its subscriptions and heartbeats.
    * Probes and new connections would then add to the load, and so would a retry while the first attempt still runs.
    */
   isKnownHealthy(endpoint: Endpoint): boolean {

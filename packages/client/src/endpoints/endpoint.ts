@@ -17,10 +17,8 @@ export interface Endpoint {
   /** `sick` if the endpoint responds but cannot serve, and `silent` if it does not respond. */
   condition: 'serving' | 'sick' | 'silent';
   respondedAtMs: number;
-  /** When an open subscription last answered a ping. */
+  /** When an open subscription last answered a ping, or a waiting request had a heartbeat. */
   heartbeatAtMs: number;
-  /** Since when each of those answers has reported an empty delivery queue. */
-  queueEmptySinceMs?: number | undefined;
   droppedAtMs: number;
   /** When a failover last stopped waiting for a probe of this endpoint, unless it has responded since. */
   timedOutAtMs: number | undefined;

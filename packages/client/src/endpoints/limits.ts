@@ -28,7 +28,7 @@ export const memberRefreshDelayMs = 2_000;
 /** Interval between an idle client's reads of the members. */
 export const idleMemberRefreshIntervalMs = 30_000;
 /**
- * Time for which a subscription's heartbeat replaces a probe. It lies between `eventPingIntervalMs` and `silenceMsMax`.
+ * Time for which a heartbeat replaces a probe. It lies between `eventPingIntervalMs` and `silenceMsMax`.
  */
 export const heartbeatLifetimeMs = 4_800;
 /** Time without a response after which a timeout moves requests away from an endpoint, even if it has a heartbeat. */

@@ -114,6 +114,14 @@ export function getOldestEventPosition(state: PointState, restore: LastSnapshotR
   return { index: droppedIndex, count: droppedCount };
 }
 
+/** Returns the position from which a subscriber receives every later event, and no earlier one. */
+export function getNewestEventPosition(state: PointState, restore: LastSnapshotRestore): EventPosition {
+  const { first, firstSinceRestore, next } = readEventHistoryBounds(state, restore);
+  if (next === Math.max(first, firstSinceRestore)) return getOldestEventPosition(state, restore);
+  const { index, events } = requireBlock(state, next - 1);
+  return { index, count: events.length };
+}
+
 export function isEventPositionBefore(one: EventPosition, other: EventPosition): boolean {
   return one.index < other.index || (one.index === other.index && one.count < other.count);
 }

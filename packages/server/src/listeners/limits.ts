@@ -56,6 +56,8 @@ export const batchBytesMax: number = unauthenticatedBodyBytesMax;
 export const batchWriteBytesMax: number = 1 * MiB;
 /** Time after which a client that does not read the results of its batch is disconnected. */
 export const batchWriteTimeoutMs = 30_000;
+/** Interval between the heartbeats of a batch. A client waits for three intervals. */
+export const batchHeartbeatIntervalMs = 2_000;
 
 /** Maximum JSON nesting depth. V8 can parse deeper than it can stringify, and Vault clients never exceed 10. */
 export const jsonDepthMax = 64;

@@ -26,8 +26,6 @@ export interface ApiListenerHooks {
   readonly appliedIndex: () => number;
   /** Returns the log index of the last membership change. */
   readonly membersIndex: () => number;
-  /** Reports whether no delivery waits for its turn in the main thread, which runs all of them. */
-  readonly isDeliveryQueueEmpty: () => boolean;
   /** Returns the number of forced recoveries. */
   readonly epoch: () => number;
   /** Returns the status that the gRPC health service reports. */
@@ -64,7 +62,6 @@ export async function startApiListeners(settings: ApiListenerSettings, hooks: Ap
     contextFor: createJoinTlsResolver(hooks.getJoinCredentials),
     pages: settings.hasConsole ? createConsoleHandler(consoleAssetsDirectory) : undefined,
     membersIndex: hooks.membersIndex,
-    isDeliveryQueueEmpty: hooks.isDeliveryQueueEmpty,
     stateIndex: { ...clusterEpoch, applied: hooks.appliedIndex },
   });
   try {

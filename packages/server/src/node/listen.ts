@@ -47,7 +47,6 @@ export async function startListeners(
     callers: createTokenChecker(node),
     onFault: (error, requestId) => log.error('listener-fault', { request: requestId, ...toErrorLogFields(error) }),
     membersIndex: () => getMembersIndex(node),
-    isDeliveryQueueEmpty: () => shedder.isDeliveryQueueEmpty,
     appliedIndex: () => pendingWrites.appliedIndex,
     epoch: () => node.consensus.epoch(),
     isServing: () => isServing(node),

@@ -53,20 +53,17 @@ export class EventWebSocketServer {
   readonly #onFault: (error: unknown, requestId: string) => void;
   readonly #onActivity: (request: IncomingMessage) => void;
   readonly #membersIndex: (() => number) | undefined;
-  readonly #isDeliveryQueueEmpty: (() => boolean) | undefined;
 
   constructor(parts: {
     readonly onFault: (error: unknown, requestId: string) => void;
     readonly clusterEpoch: ClusterEpoch | undefined;
     readonly membersIndex?: () => number;
-    readonly isDeliveryQueueEmpty?: () => boolean;
     /** Called when a client responds to a ping. */
     readonly onActivity: (request: IncomingMessage) => void;
   }) {
     this.#onFault = parts.onFault;
     this.#onActivity = parts.onActivity;
     this.#membersIndex = parts.membersIndex;
-    this.#isDeliveryQueueEmpty = parts.isDeliveryQueueEmpty;
     // Send the start position, so that a client disconnected before its first event can resume.
     this.#server.on('headers', (headers, request) => {
       headers.push(`X-Lockstep-Events-After: ${this.#startPositions.get(request) ?? ''}`);
@@ -131,7 +128,6 @@ export class EventWebSocketServer {
     let isAlive = true;
     let receivedBytes = 0;
     let reportedIndex = this.#membersIndex?.();
-    let isReportedEmpty = false;
     request.socket.on('data', (data: Buffer) => {
       receivedBytes += data.length;
       if (receivedBytes > bytesFromSubscriberBetweenPingsMax) webSocket.terminate();
@@ -150,10 +146,6 @@ export class EventWebSocketServer {
     });
     webSocket.on('ping', (data) => {
       if (webSocket.bufferedAmount >= eventBufferBytesMax) return;
-      // This lets an agent tell a delivery that waits from one that is lost. See docs/design/delivery.md.
-      const isEmpty = this.#isDeliveryQueueEmpty?.() === true;
-      if (isEmpty !== isReportedEmpty) webSocket.pong(isEmpty ? 'queue-empty' : 'queue-busy');
-      isReportedEmpty = isEmpty;
       webSocket.pong(data);
       // This saves agents from polling the members. Other clients ignore an unsolicited pong (RFC 6455, section 5.5.3).
       const index = this.#membersIndex?.();

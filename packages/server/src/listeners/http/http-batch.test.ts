@@ -1,9 +1,10 @@
 import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { text } from 'node:stream/consumers';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ApiRequest, ApiResponse, RejectedRequest } from '../../request/api-request.ts';
-import { batchBytesMax, batchItemsMax } from '../limits.ts';
+import { batchBytesMax, batchHeartbeatIntervalMs, batchItemsMax } from '../limits.ts';
 import { type HttpListenerOptions, startHttpListener } from './http-server.ts';
 
 interface Line {
@@ -44,13 +45,13 @@ async function start(options: Partial<HttpListenerOptions> = {}) {
     await listener.close();
     expect(faults).toEqual([]);
   });
-  const open = async (requests: unknown, headers = {}): Promise<IncomingMessage> => {
+  const open = async (requests: unknown, headers = {}, heartbeats?: unknown): Promise<IncomingMessage> => {
     const outgoing = httpRequest(`http://127.0.0.1:${listener.port}/v1/sys/batch`, {
       method: 'POST',
       agent: false,
       headers: { 'content-type': 'application/json', ...headers },
     });
-    return (await once(outgoing.end(JSON.stringify({ requests })), 'response'))[0];
+    return (await once(outgoing.end(JSON.stringify({ requests, heartbeats })), 'response'))[0];
   };
   const send = async (requests: unknown, headers = {}): Promise<readonly Line[]> => {
     const lines: Line[] = [];
@@ -59,6 +60,35 @@ async function start(options: Partial<HttpListenerOptions> = {}) {
   };
   return { handled, refused, open, send };
 }
+
+test.each([
+  { heartbeats: true, isDraining: false, count: 3 },
+  { heartbeats: true, isDraining: true, count: 0 },
+  { heartbeats: undefined, isDraining: false, count: 0 },
+])('sends $count heartbeats if heartbeats is $heartbeats, and draining is $isDraining', async (one) => {
+  const arrived = Promise.withResolvers<void>();
+  const resumed = Promise.withResolvers<void>();
+  const handle = async (request: ApiRequest): Promise<ApiResponse> => {
+    arrived.resolve();
+    await resumed.promise;
+    return reply(request);
+  };
+  const { open } = await start({ handle, isDraining: () => one.isDraining });
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const response = open([get('a')], {}, one.heartbeats);
+  await arrived.promise;
+  vi.advanceTimersByTime(3 * batchHeartbeatIntervalMs);
+  resumed.resolve();
+  expect(await text(await response)).toMatch(new RegExp(`^\n{${one.count}}\\{"index":0,.*\n$`));
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test('refuses a value of heartbeats that is not a boolean', async () => {
+  const { handled, open } = await start();
+  expect(await text(await open([get('a')], {}, 'yes'))).toContain('heartbeats must be true or false');
+  expect(handled).toEqual([]);
+});
 
 test('refuses an invalid envelope before any item starts', async () => {
   const { handled, open } = await start();

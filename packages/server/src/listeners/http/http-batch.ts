@@ -15,6 +15,7 @@ import {
 } from '../batch.ts';
 import { epochHeader, formatEpochHeader } from '../epoch-header.ts';
 import { parseJsonObject } from '../json-body.ts';
+import { batchHeartbeatIntervalMs } from '../limits.ts';
 import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
 import { buildReply, type HttpReply, jsonContentType, toHttpReply } from './http-reply.ts';
 import {
@@ -32,6 +33,8 @@ export interface HttpBatch {
   readonly envelope: IncomingMessage;
   readonly origin: RequestOrigin;
   readonly items: readonly BatchItem[];
+  /** Whether the client asks for an empty line at intervals, until the last result. */
+  readonly wantsHeartbeats: boolean;
 }
 
 interface BatchItem {
@@ -54,6 +57,7 @@ interface BatchListener {
   readonly stateIndex: VaultIndexHeaderInputs | undefined;
   readonly newRequestId: () => string;
   readonly onFault: (error: unknown, requestId: string) => void;
+  readonly isDraining?: (() => boolean) | undefined;
 }
 
 /** Parses the envelope. Throws a `LockstepError` with a 4xx status, which tells the client that no item has started. */
@@ -61,10 +65,11 @@ export function parseHttpBatch(envelope: IncomingMessage, origin: RequestOrigin,
   // With this type, a page of another origin needs a CORS preflight, as it does to set a header of a single request.
   if (parseMediaType(envelope.headers['content-type']) !== jsonContentType)
     throw new LockstepError('unsupported-media-type', `a batch needs content type ${jsonContentType}`);
-  const { requests } = parseJsonObject(body).data;
+  const { requests, heartbeats = false } = parseJsonObject(body).data;
   if (!Array.isArray(requests)) throw new LockstepError('invalid-input', 'requests must be a list');
+  if (typeof heartbeats !== 'boolean') throw new LockstepError('invalid-input', 'heartbeats must be true or false');
   checkBatchEnvelope(Object.keys(envelope.headers), requests.length);
-  return { envelope, origin, items: requests.map(parseItem) };
+  return { envelope, origin, items: requests.map(parseItem), wantsHeartbeats: heartbeats };
 }
 
 function parseItem(item: unknown): BatchItem {
@@ -77,20 +82,35 @@ function parseItem(item: unknown): BatchItem {
 }
 
 /** Runs the items and writes one line for each. Throws like `runBatch`. */
-export function serveHttpBatch(
+export async function serveHttpBatch(
   listener: BatchListener,
   batch: HttpBatch,
   connection: BatchConnection<string>,
 ): Promise<void> {
-  return runBatch<BatchItem, Result>(
-    batch.items,
-    { ...connection, write: (results, isLast, onSent) => connection.write(results.map(formatLine), isLast, onSent) },
-    listener.handle,
-    {
+  const stopHeartbeats = batch.wantsHeartbeats ? startHeartbeats(listener, connection) : undefined;
+  const write: BatchConnection<Result>['write'] = (results, isLast, onSent) => {
+    if (isLast) stopHeartbeats?.();
+    connection.write(results.map(formatLine), isLast, onSent);
+  };
+  try {
+    await runBatch<BatchItem, Result>(batch.items, { ...connection, write }, listener.handle, {
       serveItem: (item, context) => serveItem(listener, batch, item, context),
       buildErrorResult: (index, error) => buildResult(index, toHttpReply('read', '', error), listener.stateIndex),
-    },
-  );
+    });
+  } finally {
+    stopHeartbeats?.();
+  }
+}
+
+/**
+ * Tells the client that the node still has its requests, so that it neither probes the node nor repeats them.
+ * An unhealthy node is silent, and the client then leaves it. Returns a function that stops the heartbeats.
+ */
+function startHeartbeats({ isDraining }: BatchListener, connection: BatchConnection<string>): () => void {
+  const timer = setInterval(() => {
+    if (!connection.signal.aborted && isDraining?.() !== true) connection.write(['\n'], false, () => undefined);
+  }, batchHeartbeatIntervalMs);
+  return () => clearInterval(timer);
 }
 
 async function serveItem(

@@ -37,7 +37,6 @@ export class MainThreadClient implements ReplicatedLog {
     voterIds: [],
     epoch: 0,
     membersIndex: 0,
-    isDeliveryQueueEmpty: false,
   };
   /** Added to a time of this thread's `performance.now()`, gives that of the main thread. */
   readonly #clockOffsetMs: number;

@@ -45,7 +45,6 @@ export interface NodeStatus {
   readonly voterIds: readonly NodeId[];
   readonly epoch: number;
   readonly membersIndex: number;
-  readonly isDeliveryQueueEmpty: boolean;
 }
 
 /** The methods that a worker serves. */

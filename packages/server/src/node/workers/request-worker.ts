@@ -145,7 +145,6 @@ export class RequestWorker {
       onFault: (error, requestId) => this.#main.reportFault('listener', error, requestId),
       appliedIndex: () => Math.max(this.#replica.appliedIndex, this.#relay.appliedIndex),
       membersIndex: () => this.#main.status.membersIndex,
-      isDeliveryQueueEmpty: () => this.#main.status.isDeliveryQueueEmpty,
       epoch: () => this.#main.status.epoch,
       isServing: () => this.#main.status.isReady,
       isDraining: () => this.#main.status.isDraining,

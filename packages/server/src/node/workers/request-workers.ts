@@ -173,7 +173,6 @@ class RequestWorkers {
       voterIds: node.consensus.status().membership.voters,
       epoch: hooks.epoch(),
       membersIndex: hooks.membersIndex(),
-      isDeliveryQueueEmpty: hooks.isDeliveryQueueEmpty(),
     };
     const statusJson = JSON.stringify(status);
     const dropping = [...this.#threads].map((thread) => thread.update(status, statusJson));

@@ -49,13 +49,6 @@ export class DeliveryQueue {
   }
 
   /**
-   * Whether no delivery waits for its turn. Each delivery that the node has received then ends within `deliveryRunMs`.
-   */
-  get isEmpty(): boolean {
-    return [...this.#tenants.values()].every((queue) => queue.isEmpty);
-  }
-
-  /**
    * Passes a delivery to `handle`, or refuses it if it waits too long. A host has few places, so that it cannot fill
    * the queue. Any other client takes no place, because the route refuses it at little cost.
    */
@@ -121,10 +114,6 @@ class TenantQueue {
 
   constructor(clock: QueueClock) {
     this.#clock = clock;
-  }
-
-  get isEmpty(): boolean {
-    return this.#waiting.size === 0;
   }
 
   /** Resolves to true if the caller has a slot. It must then call `runInSlot`. */

@@ -47,10 +47,6 @@ export class LoadShedder {
     this.#deferred = new DeferredRequests(deferredRequestsMax / (options.threadCount ?? 1));
   }
 
-  get isDeliveryQueueEmpty(): boolean {
-    return this.#deliveries.isEmpty;
-  }
-
   /** Passes the request to `handle` when its turn comes, with its timeout reduced by the wait. */
   run(request: ApiRequest, handle: RequestHandler): Promise<ApiResponse> {
     return isDelivery(request) ? this.#runDelivery(request, handle) : this.#runInTurn(request, handle);

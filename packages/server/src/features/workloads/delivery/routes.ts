@@ -4,6 +4,8 @@ import { createRouteFactory, type Engine } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, objectField, objectListField, refuseNulls, textField } from '@lockstep/contract/fields';
 import { servicesPerDeliveryMax } from '@lockstep/reports/host-delivery';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { formatEventPosition, getNewestEventPosition } from '../../../apply/event-history.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { requireCallingHost } from '../hosts/host-reports.ts';
@@ -57,7 +59,13 @@ export function createDeliveryRoutes(runtime: Runtime): Engine {
       if (names.size < request.services.length) throw fieldError('services', 'must name each service at most once');
       const context = { runtime, call, scope: getCallScope(call), host, caches };
       // Each service checks its own reads. One write must not make the handler repeat all of them.
-      return { reply: await runtime.withoutTracking(() => deliverServices(context, request)) };
+      return await runtime.withoutTracking(async () => {
+        // The position precedes the reads, so that a subscription from there misses no change.
+        const position = getNewestEventPosition(runtime.state(clusterMounts.event), runtime);
+        const eventsAfter = formatEventPosition(position, runtime.rollback);
+        const reply = await deliverServices(context, request);
+        return { reply: { ...reply, data: { ...reply.data, events_after: eventsAfter } } };
+      });
     },
   });
   return defineRoutes<never>({
