@@ -2,6 +2,7 @@ import { readHost } from '@lockstep/auth/identity/hosts/records';
 import { getTokenNamespace } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
+import { appRoleMount } from '@lockstep/service/names';
 import type { ApiRequest } from './api-request.ts';
 import { findValidToken } from './authorize/authenticate.ts';
 import type { Runtime } from './runtime/runtime.ts';
@@ -44,10 +45,12 @@ export function classifyRequest(
     // The pipeline reports the error, such as an unknown namespace.
     if (!(error instanceof LockstepError)) throw error;
   }
+  // A fleet's logins come from a thousand addresses. A running host's read of a trust bundle must not wait behind them.
+  const purpose = request.path.endsWith(`${appRoleMount}login`) ? 'host-login' : 'other';
   return {
     kind: isPriority ? 'priority' : 'ordinary',
     isProtected: false,
-    shareKeys: [unauthenticatedShare, getNetworkPrefix(request)],
+    shareKeys: [unauthenticatedShare, purpose, getNetworkPrefix(request)],
   };
 }
 

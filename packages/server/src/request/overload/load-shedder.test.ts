@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import type { ApiRequest, ApiResponse } from '../api-request.ts';
+import { classifyRequest } from '../classify-request.ts';
 import { deferredRequestsPerTokenMax, turnBudgets, waitingRequestsMax, windowSlotsMin } from './limits.ts';
 import { VirtualEventLoop } from './event-loop.fixture.ts';
 import { TurnScheduler } from './turn-scheduler.ts';
@@ -79,4 +80,30 @@ test('lets a limited number of requests wait on request, in order, and sheds the
   expect(failures.slice(0, 3)).toEqual([0, 1, 0]);
   expect(started.lastIndexOf('first')).toBeLessThan(started.indexOf('second'));
   expect(started.indexOf('flood')).toBeLessThan(started.indexOf('second'));
+});
+
+test("a running host's public read and another method's login do not wait behind the logins of a fleet", async () => {
+  const loop = new VirtualEventLoop();
+  const shedder = new LoadShedder({
+    scheduler: new TurnScheduler(loop),
+    classify: (one) => classifyRequest(undefined, one, 0),
+    onRefused: ({ refusal }) => Promise.resolve(refusal),
+  });
+  const started = new Array<string>();
+  const handle = async ({ path, requestId }: ApiRequest): Promise<ApiResponse> => {
+    started.push(path);
+    return { kind: 'reply', requestId, reply: {} };
+  };
+  const others = ['spiffe/trust_bundle/web', 'auth/spiffe/login'];
+  const paths = [...Array<string>(1_000).fill('auth/approle/login'), ...others];
+  const send = (path: string, at: number): Promise<ApiResponse> =>
+    shedder.run(
+      { ...request, path, remoteAddress: `127.0.${at >> 8}.${at & 255}`, headerValues: () => ['wait'] },
+      handle,
+    );
+  let isDone = false;
+  void Promise.all(paths.map(send)).then(() => (isDone = true));
+  while (!isDone) await setImmediate().then(() => loop.isIdle || loop.runTurn());
+  expect(started).toHaveLength(paths.length);
+  expect(started.slice(windowSlotsMin, windowSlotsMin + 4)).toEqual(expect.arrayContaining(others));
 });

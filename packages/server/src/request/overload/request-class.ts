@@ -4,7 +4,10 @@ export interface RequestClass {
   readonly kind: 'priority' | 'renewal' | 'ordinary';
   /** Whether the request should wait instead of being shed. It needs a valid token. */
   readonly isProtected: boolean;
-  /** The token's tenant, namespace and id. All clients without a valid token are one tenant, divided by network. */
+  /**
+   * The token's tenant, namespace and id. All clients without a valid token are one tenant, divided into the logins of
+   * hosts and other requests, and then by network.
+   */
   readonly shareKeys: readonly string[];
   /** The token's entity, if the token comes from the login of a host. A host can have many tokens. */
   readonly hostId?: string | undefined;
