@@ -29,11 +29,16 @@ export async function checkImpliedLogin(world: World): Promise<void> {
     await write('auth/spiffe/config', { mount });
     await compareWithLogin(mount);
   }
+  const indexes: number[] = [];
   for (const isChanged of [false, true]) {
     if (isChanged) await write(path, { value: path });
-    const [secret] = (await requestDelivery(world, token, { name, held })).data.secrets;
+    const { data, eventsAfter = '' } = await requestDelivery(world, token, { name, held });
+    const [secret] = data.secrets;
     if ((secret?.data !== undefined) !== isChanged) fail('delivery/held', JSON.stringify(secret));
+    indexes.push(Number.parseInt(eventsAfter, 10));
   }
+  // The event of the change lies between the two positions, so only the first subscription would receive it.
+  if (!(Number(indexes[0]) < Number(indexes[1]))) fail('delivery/event-position', indexes.join());
   await checkSharedReads(world, name, token);
   await checkContacts(world, name, token);
   const suspect = new Suspect(world);

@@ -101,11 +101,17 @@ export async function requestDelivery(
   { call }: World,
   token: string,
   service: RequestedService,
-): Promise<Response<DeliveredService>> {
+): Promise<Response<DeliveredService> & { readonly eventsAfter: string | undefined }> {
   const body: DeliveryRequest = { services: [service], report: { agent_version: '1' }, running: 'held' in service };
-  const response = await call<{ services: DeliveredService[] }>('write', 'sys/hosts/self/deliver', body, { token });
+  const response = await call<{ services: DeliveredService[]; events_after: string }>(
+    'write',
+    'sys/hosts/self/deliver',
+    body,
+    { token },
+  );
   const data = response.ok ? response.data.services.find((one) => 'secrets' in one) : undefined;
-  return { ...response, ok: data !== undefined, data: data ?? { secrets: [] } };
+  const eventsAfter = response.ok ? response.data.events_after : undefined;
+  return { ...response, ok: data !== undefined, data: data ?? { secrets: [] }, eventsAfter };
 }
 
 export function generatePublicKey(): string {
