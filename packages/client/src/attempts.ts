@@ -288,14 +288,17 @@ export class RequestRetrier {
         abandon(`which has sent no heartbeat for ${silentMs / 1_000} seconds`);
       } else if (await this.#pool.checkSilence(endpoint)) abandon('whose health check fails');
     };
-    const timer = setInterval(() => {
-      silentMs += heartbeatTimeoutMs;
-      setImmediate(() => void check());
-    }, heartbeatTimeoutMs).unref();
+    const startTimer = (): NodeJS.Timeout =>
+      setInterval(() => {
+        silentMs += heartbeatTimeoutMs;
+        setImmediate(() => void check());
+      }, heartbeatTimeoutMs).unref();
+    let timer = startTimer();
     const onProgress: ProgressListener = (kind) => {
       if (kind === 'heartbeat') this.#pool.recordHeartbeat(endpoint, true);
       silentMs = 0;
-      if (!isEnded) timer.refresh();
+      clearInterval(timer);
+      if (!isEnded) timer = startTimer();
     };
     const { result, abandon } = startAttempt(send, { ...attempt, onProgress });
     return result.finally(() => {
