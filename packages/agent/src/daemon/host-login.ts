@@ -68,7 +68,7 @@ export class HostLogin {
         host &&
         `the host "${host}" may have been removed or contained; see lockstep host list, and run lockstep agent enroll with a new invitation`,
       // A fleet logs in at once. An agent that is not enrolled may use a Vault server, which sends no heartbeats.
-      mayQueue: host !== undefined,
+      mayQueue: host !== undefined || hostGroup !== undefined,
       saved: tokens,
       health: this.#health,
       onChange: () => this.#saving.wake(),
