@@ -16,7 +16,8 @@ export interface SavedToken {
   readonly expiresMs?: number | undefined;
 }
 
-export interface SavedSessionOptions extends Pick<SessionOptions, 'refusalHint' | 'firstLogin' | 'wrapLogin' | 'mayQueue'> {
+export interface SavedSessionOptions
+  extends Pick<SessionOptions, 'refusalHint' | 'firstLogin' | 'wrapLogin' | 'mayQueue'> {
   readonly login: LoginMethod;
   /** The result of `save`. */
   readonly saved: readonly SavedToken[];
