@@ -720,9 +720,15 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/x509':
+        specifier: workspace:*
+        version: link:../x509
       dns-packet:
         specifier: 'catalog:'
         version: 5.6.1
+      jose:
+        specifier: 'catalog:'
+        version: 6.3.1
     devDependencies:
       '@lockstep/net':
         specifier: workspace:*
@@ -960,6 +966,9 @@ importers:
       '@lockstep/engine-pki':
         specifier: workspace:*
         version: link:../engine-pki
+      '@lockstep/engine-public-ca':
+        specifier: workspace:*
+        version: link:../engine-public-ca
       '@lockstep/engine-spiffe':
         specifier: workspace:*
         version: link:../engine-spiffe

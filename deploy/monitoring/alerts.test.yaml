@@ -230,6 +230,16 @@ tests:
           - { labels: '{alertname="LockstepCaAwaitsKey", job="a", severity="ticket"}', value: 1 }
           - { labels: '{alertname="LockstepExternalKeyFailing", job="b", severity="ticket"}', value: 1 }
           - { labels: '{alertname="LockstepOutageBudgetLow", job="c", severity="page"}', value: 1 }
+  - name: an overdue public certificate raises an alert; a short outage of its CA does not
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_mount_conditions{job="a", condition="renewal-overdue"}', values: 1+0x61 }
+      - { series: 'lockstep_mount_conditions{job="b", condition="renewal-overdue"}', values: 0+0x30 1+0x30 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 61m
+        exp_samples:
+          - { labels: '{alertname="LockstepCertificateRenewalOverdue", job="a"}', value: 1 }
   - name: a failed plugin raises an alert; a stopped one does not
     interval: 1m
     input_series:

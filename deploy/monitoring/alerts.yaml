@@ -225,6 +225,13 @@ groups:
         annotations:
           summary: 'certificates or CRLs of {{ $labels.job }} will fail unless its HSM or KMS returns'
           description: '`lockstep doctor` shows the cause and the time that is left. See "Survive an outage" in docs/engines/hsm.md.'
+      - alert: LockstepCertificateRenewalOverdue
+        expr: max by (job) (lockstep_mount_conditions{condition="renewal-overdue"}) > 0
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: 'a public certificate of {{ $labels.job }} has not been ordered or renewed in time'
+          description: '`lockstep doctor` names the certificate and the cause. See docs/engines/public-ca.md.'
       - alert: LockstepCaNotReplicated
         expr: max by (job) (lockstep_mount_conditions{condition="ca-not-replicated"}) > 0
         for: 5m

@@ -13,6 +13,7 @@ export const mountConditions = [
   'awaiting-standby',
   'ca-not-replicated',
   'awaiting-review',
+  'renewal-overdue',
 ] as const;
 
 export type MountCondition = (typeof mountConditions)[number];

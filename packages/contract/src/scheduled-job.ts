@@ -43,6 +43,8 @@ export interface TimerRule {
    * overdue. The rule needs `findDueMs`, and each timer's key must be the storage key of a record.
    */
   readonly rotationPath?: string;
+  /** Returns the cause of a late rotation, if `due` records its failures itself instead of throwing them. */
+  readonly describeDelay?: (state: ReadableState, name: string) => string | undefined;
 }
 
 /** Delay after which a rotation step counts as overdue. It exceeds any election or restart. */

@@ -36,7 +36,7 @@ import { patchSecretMetadata, readSecretMetadata, removeSecret, writeSecretMetad
 import { pathField } from './secret-path.ts';
 import { readMountSettings, settingFields, writeMountSettings } from './settings.ts';
 import { describeRollback, patchSecret, rollBackSecret, writeSecret } from './write-secret.ts';
-import { disclosesSecret, inventory } from './inventory.ts';
+import { disclosesSecret, inventory, versionCatalog } from './inventory.ts';
 import { dependOnMoves } from './lineage.ts';
 import { copyFields, copySecrets, describeSource } from './copy-secrets.ts';
 
@@ -288,7 +288,7 @@ export const kv: Engine = defineEngine<KvFact>({
   // Mounts of both versions have the type `kv`. Version 1 lists its secrets at the root.
   irreplaceableLists: { '': 'secrets', metadata: 'secrets' },
   facts: kvFacts,
-  inventory,
+  inventory: { ...inventory, versions: versionCatalog },
   standby: { ordinaryWrites: ['*'] },
   vaultFields: [ignoreVaultFields('data/.+', 'version'), ignoreVaultFields('metadata/.+', 'after limit')],
   routes: [

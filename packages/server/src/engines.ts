@@ -16,4 +16,5 @@ export { unversionedKv } from '@lockstep/engine-kv/unversioned-engine';
 export { ssh } from '@lockstep/engine-ssh/engine';
 export { totp } from '@lockstep/engine-totp/engine';
 export { transit } from '@lockstep/engine-transit/engine';
+export { publicCa } from '@lockstep/engine-public-ca/engine';
 export { pki } from '@lockstep/engine-pki/engine';

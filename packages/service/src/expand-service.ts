@@ -17,7 +17,7 @@ import {
   getServiceRoleName,
   getSpiffeRolePath,
 } from './names.ts';
-import { type CertificateNeed, type DelegatedAccess, isKvNeed, listNeeds, type Need } from './needs.ts';
+import { type CertificateNeed, type DelegatedAccess, isStoredNeed, listNeeds, type Need } from './needs.ts';
 import type { ParsedService } from './parse-definition.ts';
 import { getNamedRolePath, listAcceptedKeyTypes, narrowPkiRole } from './pki-role.ts';
 import {
@@ -137,7 +137,7 @@ function selectVariables({
 
 /**
  * Selects the credentials that a host obtains for a service: those that the definition lists or needs. A host receives
- * KV secrets without the service's token. Every other need is a request with that token.
+ * stored secrets without the service's token. Every other need is a request with that token.
  */
 function selectIdentity(
   { definition: { runs_on: place, peers, identity = [] }, sources }: ParsedService,
@@ -149,7 +149,7 @@ function selectIdentity(
     kind === 'allowed' || delivered.some((one) => one.path === path);
   const isNeeded = {
     svid: peers !== undefined || sources.some(({ source }) => source.kind === 'svid'),
-    token: needs.some((need) => !isKvNeed(need) && isDelivered(need)),
+    token: needs.some((need) => !isStoredNeed(need) && isDelivered(need)),
   };
   const kinds = ['svid', 'token'] as const;
   const own = kinds.filter((kind) => isNeeded[kind] || identity.includes(kind));

@@ -19,7 +19,14 @@ export type Need = {
 } & (
   | {
       /** The credentials are those of a database mount. An entry of `allow` is `allowed`, and no agent reads it. */
-      readonly kind: 'kv-v1' | 'kv-v2' | 'dynamic-credential' | 'static-credential' | 'other' | 'allowed';
+      readonly kind:
+        | 'kv-v1'
+        | 'kv-v2'
+        | 'public-certificate'
+        | 'dynamic-credential'
+        | 'static-credential'
+        | 'other'
+        | 'allowed';
       /** The fields that the definition selects by name. */
       readonly fields: readonly string[];
     }
@@ -28,8 +35,11 @@ export type Need = {
 
 export type CertificateNeed = Extract<Need, { readonly kind: 'certificate' }>;
 
-/** Reports whether a need is a secret in either version of KV. */
-export const isKvNeed = ({ kind }: Need): boolean => kind === 'kv-v1' || kind === 'kv-v2';
+/** Reports whether a rollout selects the version of a need that each host receives. */
+export const isVersionedNeed = ({ kind }: Need): boolean => kind === 'kv-v2' || kind === 'public-certificate';
+
+/** Reports whether the cluster's state alone answers a need, so that a host receives it in its delivery. */
+export const isStoredNeed = (need: Need): boolean => need.kind === 'kv-v1' || isVersionedNeed(need);
 
 /** Access that an owner passes on to a service. */
 export type DelegatedAccess = Pick<Need, 'keyPath' | 'apiPath'> & {
@@ -107,6 +117,10 @@ function resolveNeed(
       ? 'but a KV path is written without "data/"'
       : { ...read, kind: 'kv-v2', apiPath: `${mount.path}data/${rest}` };
   if (mount.type === 'kv-v1') return { ...read, kind: 'kv-v1' };
+  if (mount.type === 'public-ca')
+    return /^keys\/[^/]+\/[^/]+$/.test(rest)
+      ? { ...read, kind: 'public-certificate' }
+      : `but the certificates of that mount are at ${mount.path}keys/ROLE/NAME`;
   if (mount.type !== 'database') return { ...read, kind: 'other' };
   if (/^creds\/[^/]+$/.test(rest)) return { ...read, kind: 'dynamic-credential' };
   if (/^static-creds\/[^/]+$/.test(rest)) return { ...read, kind: 'static-credential' };

@@ -1,6 +1,6 @@
 // Writes the rules of derived policies. The parser has restricted every path to characters that need no escape.
 import { spiffeMount } from './names.ts';
-import type { Need } from './needs.ts';
+import { isStoredNeed, type Need } from './needs.ts';
 
 /** A path whose changes an agent learns from events. */
 export interface WatchedPath {
@@ -49,6 +49,6 @@ export const spiffeBundleEventRules: string = formatEventRules({
 export function findWatchedPath(need: Need): WatchedPath | undefined {
   if (need.kind === 'certificate') return { apiPath: `${need.mount}trust-bundle`, isListable: false };
   const { kind, apiPath } = need;
-  const hasEvents = kind === 'kv-v1' || kind === 'kv-v2' || kind === 'static-credential';
+  const hasEvents = isStoredNeed(need) || kind === 'static-credential';
   return hasEvents ? { apiPath, isListable: kind === 'kv-v1' } : undefined;
 }

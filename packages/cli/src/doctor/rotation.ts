@@ -55,7 +55,8 @@ function diagnoseConditions(data: JsonObject, diagnosedPaths: ReadonlySet<string
     .filter(isJsonObject)
     .flatMap(({ path, condition }) => {
       const fullPath = formatValue(path);
-      if (diagnosedPaths.has(fullPath)) return [];
+      // `checkOverdueRotations` reports each overdue certificate with its cause.
+      if (diagnosedPaths.has(fullPath) || condition === 'renewal-overdue') return [];
       const isProblem = ['rotation-blocked', 'external-key-failing', 'outage-budget-low'].includes(
         formatValue(condition),
       );

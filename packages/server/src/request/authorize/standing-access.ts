@@ -31,7 +31,7 @@ export type UnlinkedKind = keyof typeof reasons;
 const allowedKinds: ReadonlySet<RouteDeclaration['issues'] | Exposure['kind']> = new Set([
   ...(['token', 'secret-id', 'certificate', 'svid', 'x509-svid', 'jwt-svid'] as const),
   ...(['ssh-certificate', 'identity-token', 'id-token'] as const),
-  ...(['secret', 'static-account', 'key'] as const),
+  ...(['secret', 'static-account', 'key', 'certificate-key'] as const),
 ]);
 
 /** Returns why a route of a local mount needs standing access, or undefined if it does not. */

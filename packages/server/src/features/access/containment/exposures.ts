@@ -131,14 +131,15 @@ function classifyChange({ path, capability }: Use): Exposed['kind'] {
 function describeExposure(
   { runtime, blockedMs }: Listing,
   { scope, path, lastMs, ttlSeconds }: Use,
-  { exposure: { kind, findTtlSeconds, countRotations }, name }: { readonly exposure: Exposure; readonly name: string },
+  { exposure, name }: { readonly exposure: Exposure; readonly name: string },
 ): Pick<Exposed, 'kind' | 'validUntilMs' | 'rotation'> | undefined {
+  const { kind, findTtlSeconds, countRotations, rotationFolder = 'rotate-role/' } = exposure;
   const mount = resolveMount(runtime, scope, 'read', path)?.view;
   if (mount === undefined) return { kind, validUntilMs: Infinity };
   const state = getScanState(runtime, mount.id);
   if (findTtlSeconds === undefined) {
     const count = countRotations?.(state, name);
-    const rotation = count === undefined ? null : { path: `${mount.path}rotate-role/${name}`, count };
+    const rotation = count === undefined ? null : { path: mount.path + rotationFolder + name, count };
     return { kind, validUntilMs: Infinity, rotation };
   }
   // A role ID can become a credential after it was read.

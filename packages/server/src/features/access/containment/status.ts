@@ -52,6 +52,7 @@ const itemKinds: Record<json.ExposedItem['kind'], readonly [list: ListName, acti
   'aws-session': ['valid_elsewhere', "Wait until the sessions expire, or revoke the IAM role's sessions in AWS."],
   secret: ['replace', 'Change the secret in the system that accepts it, and write the new value.'],
   'static-account': ['replace', 'Rotate the role once for each of its accounts, as `lockstep contain --rotate` does.'],
+  'certificate-key': ['replace', 'Replace the key and revoke its certificate, as `lockstep contain --rotate` does.'],
   key: ['replace', 'Rotate the key, and stop accepting its earlier versions.'],
   service: ['review', 'Check it with `lockstep service history`. The service keeps running until someone deletes it.'],
   'owner-record': ['review', 'Check the places and services that it allows. It applies until someone changes it.'],

@@ -29,7 +29,15 @@ interface Examined {
    * any.
    */
   readonly position: readonly string[];
-  readonly rotation?: { readonly path: string; readonly dueMs: number; readonly job: ScheduledJobId };
+  readonly rotation?: Rotation;
+}
+
+interface Rotation {
+  readonly path: string;
+  readonly dueMs: number;
+  readonly job: ScheduledJobId;
+  /** Returns the cause of a delay that the engine has recorded. */
+  readonly findRecordedCause: () => string | undefined;
 }
 
 export const overdueRotationsRoute: NodeRoute<RotationContext> = createNodeRouteFactory<RotationContext>().harmless({
@@ -58,7 +66,7 @@ export async function listOverdueRotations(
   let count = 0;
   for await (const { position, rotation } of examineNamespaces(node.runtime, start)) {
     if (++count > limit) return { data: { rotations, next: Buffer.from(position.join('\n')).toString('base64url') } };
-    if (rotation !== undefined) report(rotation.path, rotation.dueMs, () => describeDelay(node.runtime, rotation.job));
+    if (rotation !== undefined) report(rotation.path, rotation.dueMs, () => describeDelay(node.runtime, rotation));
   }
   return { data: { rotations, next: '' } };
 }
@@ -71,13 +79,13 @@ function getKeyringDueMs({ sealController: { barrier } }: RotationContext): numb
   return isEnabled && intervalSeconds > 0 ? createdMs + intervalSeconds * 1_000 : Infinity;
 }
 
-function describeDelay(runtime: MountRouter, job: ScheduledJobId): string {
+function describeDelay(runtime: MountRouter, { job, findRecordedCause }: Rotation): string {
   const state = runtime.state(internalMountId);
   if (getJobRunTime(state, job) === undefined) return 'no attempt is scheduled';
   const isExternal = findEngineForScheduledJob(runtime, job.mount)?.engine.isSelfContained !== true;
   if (isExternal && !runtime.areExternalCallsAllowed())
     return 'it is paused until an operator runs lockstep lease resume';
-  return findDeferral(state, job)?.cause ?? 'the leader has not completed it yet';
+  return findDeferral(state, job)?.cause ?? findRecordedCause() ?? 'the leader has not completed it yet';
 }
 
 async function* examineNamespaces(runtime: MountRouter, start: readonly string[]): AsyncGenerator<Examined> {
@@ -105,13 +113,14 @@ async function* examineMounts(runtime: MountRouter, scope: Scope, start: readonl
     const state = runtime.state(mount.view.id);
     const rules = mount.engine.timers ?? [];
     const firstRule = rules.findIndex(({ prefix }) => from.startsWith(prefix));
-    for (const { prefix, findDueMs, rotationPath } of rules.slice(Math.max(0, firstRule))) {
+    for (const { prefix, findDueMs, rotationPath, describeDelay: describe } of rules.slice(Math.max(0, firstRule))) {
       if (findDueMs === undefined || rotationPath === undefined) continue;
       for await (const key of scanKeys(state, prefix, from.startsWith(prefix) ? from : prefix)) {
         const name = key.slice(prefix.length);
         const path = scope.path + mount.view.path + rotationPath + name;
         const dueMs = findDueMs(state, name) ?? Infinity;
-        yield { position: [namespace, id, key], rotation: { path, dueMs, job: { mount: id, key } } };
+        const rotation = { path, dueMs, job: { mount: id, key }, findRecordedCause: () => describe?.(state, name) };
+        yield { position: [namespace, id, key], rotation };
       }
     }
   }

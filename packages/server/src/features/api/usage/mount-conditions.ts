@@ -18,7 +18,7 @@ type MountStateReader = Pick<StateReader, 'state'>;
 export function registerMountConditionGauge(registry: Registry, { sealController, runtime }: GaugeDependencies): void {
   const gauge: Gauge<'condition'> = new Gauge({
     name: 'lockstep_mount_conditions',
-    help: 'CA rotations, trust bundles and emergencies that need an operator, in all namespaces; sys/mount-conditions lists them',
+    help: 'CA rotations, trust bundles, public certificates and emergencies that need an operator, in all namespaces; sys/mount-conditions lists them',
     labelNames: ['condition'],
     registers: [registry],
     collect: () => {
@@ -33,7 +33,8 @@ export function createMountConditionsRoute(runtime: MountStateReader): Route<nev
   return createRouteFactory<never>().harmless({
     operation: 'read',
     path: 'mount-conditions',
-    summary: 'List the CA rotations, trust bundles and emergencies that need an operator, in all namespaces',
+    summary:
+      'List the CA rotations, trust bundles, public certificates and emergencies that need an operator, in all namespaces',
     fields: {},
     handle: async () => {
       const state = runtime.state(internalMountId);

@@ -7,7 +7,7 @@ import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { readForwardedMounts } from '@lockstep/engine-system/forwarding/records';
 import { getServicePath } from '@lockstep/service/names';
-import { isKvNeed, resolveNeeds } from '@lockstep/service/needs';
+import { isStoredNeed, isVersionedNeed, resolveNeeds } from '@lockstep/service/needs';
 import { parseDefinition } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
 import { clusterMounts } from '@lockstep/storage/mounts';
@@ -136,8 +136,8 @@ function listSecrets(
     need instanceof ServiceError || forwarded.some(({ path }) => need.path.startsWith(path)) ? [] : need,
   );
   const latest = local
-    .filter(isKvNeed)
-    .map(({ path, apiPath, kind }) => ({ path, api_path: apiPath, isVersioned: kind === 'kv-v2' }));
+    .filter(isStoredNeed)
+    .map((need) => ({ path: need.path, api_path: need.apiPath, isVersioned: isVersionedNeed(need) }));
   const pinned = (getAssignment(rollout)?.secrets ?? []).map((one) => ({ ...one, isVersioned: true, assigned: one }));
   return {
     wanted: rollout === undefined ? latest : [...pinned, ...latest.filter(({ isVersioned }) => !isVersioned)],

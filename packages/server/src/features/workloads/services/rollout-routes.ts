@@ -151,14 +151,14 @@ function formatAssignment(rollout: Rollout, { revision, isTrial }: Assignment): 
     delivery: JSON.parse(revision.deliveryJson || 'null'),
     secrets: revision.secrets.map((secret) => ({
       path: secret.path,
-      api_path: getApiPath(secret),
+      api_path: getApiPath(context, secret),
       version: secret.version,
       written_ms: secret.writtenMs,
       is_latest:
         classifySecret(context, secret) === 'latest' && newest.secrets.some(({ path }) => path === secret.path),
     })),
     is_readable: isDeliverable(context, revision, newest),
-    watched: newest.secrets.map(getApiPath),
+    watched: newest.secrets.map((secret) => getApiPath(context, secret)),
     etag: rollout.entityTag,
   };
 }

@@ -23,6 +23,8 @@ import { findDenial, openMount, type ServiceContext } from './context.ts';
 import { fieldNamesLengthMax, namedFieldsMax } from './limits.ts';
 import { fail, failOnError, type Finding, pass, restoreDerived, warn } from './step.ts';
 import { listLostFields } from '@lockstep/engine-kv/required-fields';
+import { findCertificate, readVersionList } from '@lockstep/engine-public-ca/records';
+import { keyFieldNames } from '@lockstep/engine-public-ca/versions';
 import { createReservedFieldFinder } from '@lockstep/service/reserved-fields';
 import { findRequestViolation } from '../allowed-requests.ts';
 
@@ -65,6 +67,8 @@ function checkObject(context: NeedContext, call: Call, need: Need): Finding | Pr
       return failOnError(`an operator must repair the issuer or the role in ${need.mount}`, () =>
         checkCertificates(context, call, need),
       );
+    case 'public-certificate':
+      return checkPublicCertificate(call, need);
     case 'allowed':
       return checkAllowedRequest(context, need);
     case 'other':
@@ -212,6 +216,20 @@ function checkAllowedRequest({ runtime, scope }: ServiceContext, need: Need): Fi
   return violation === undefined
     ? pass(`the service may ${need.capability} the path; only a request tests that its object exists`)
     : fail(`it ${violation}`, 'change the definition');
+}
+
+function checkPublicCertificate(call: Call, need: ReadNeed): Finding {
+  const name = need.path.slice(`${need.mount}keys/`.length);
+  const path = `${need.mount}certificates/${name}`;
+  const unknown = need.fields.filter((field) => !keyFieldNames.includes(field));
+  if (unknown.length > 0)
+    return fail(`a public certificate has no field ${quoteAll(unknown)}`, `use one of ${quoteAll(keyFieldNames)}`);
+  if (findCertificate(call.state, name) === undefined)
+    return fail('the certificate is not declared', `lockstep write ${path} names=NAME`);
+  const latest = readVersionList(call.state, name).versions.at(-1);
+  if (latest === undefined) return fail('the CA has not issued the certificate yet', `lockstep read ${path}`);
+  if (latest.notAfterMs <= call.now) return fail('the certificate has expired', `lockstep read ${path}`);
+  return pass(`the certificate is valid until ${new Date(latest.notAfterMs).toISOString().slice(0, 10)}`);
 }
 
 function checkOtherPath({ runtime, scope }: ServiceContext, { apiPath }: Need): Finding {

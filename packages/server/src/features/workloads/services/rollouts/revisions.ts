@@ -1,16 +1,16 @@
-// A revision is a version of a service's definition, with the versions of its KV secrets.
+// A revision is a version of a service's definition, with the versions of its KV secrets and public certificates.
 import { hash } from 'node:crypto';
 import { MountId, rootNamespace } from '@lockstep/contract/ids';
-import type { SecretCatalog } from '@lockstep/contract/inventory';
+import type { VersionCatalog } from '@lockstep/contract/inventory';
 import { readForwardedMounts } from '@lockstep/engine-system/forwarding/records';
-import { findMountByPath } from '@lockstep/engine-system/mount-table';
-import { type Need, resolveNeeds } from '@lockstep/service/needs';
+import { findMountById, findMountByPath } from '@lockstep/engine-system/mount-table';
+import { isVersionedNeed, type Need, resolveNeeds } from '@lockstep/service/needs';
 import { parseDefinition } from '@lockstep/service/parse-definition';
 import { listCertificateNames } from '@lockstep/service/pki-role';
 import { ServiceError } from '@lockstep/service/service-error';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { findEngine } from '../../../../apply/mount-engines.ts';
 import { type Revision, revisionCodec, type RevisionSecret } from '../../../../apply/services/facts.generated.ts';
-import { kv } from '../../../../engines.ts';
 import { createMountFinder } from '../../../../request/routing/mount-finder.ts';
 import type { StateReader } from '../../../../request/runtime-interfaces.ts';
 import type { Scope } from '../../../../request/scope.ts';
@@ -45,7 +45,7 @@ export function listLatestVersions(
   needs: readonly (Need | ServiceError)[],
 ): readonly RevisionSecret[] {
   return needs.flatMap((need) =>
-    need instanceof ServiceError || need.kind !== 'kv-v2' ? [] : (findLatestVersion(context, need) ?? []),
+    need instanceof ServiceError || !isVersionedNeed(need) ? [] : (findLatestVersion(context, need) ?? []),
   );
 }
 
@@ -83,7 +83,8 @@ export function classifySecret(
   if (version === 0) return secret.createdMs === 0 ? 'withdrawn' : 'rewritten';
   if (latest.createdMs !== secret.createdMs) return 'withdrawn';
   const versions = listVersions(context, secret.mount, name);
-  if (version < (versions[0]?.version ?? 0)) return 'pruned';
+  if (version < (versions[0]?.version ?? 0) && findCatalog(context, secret.mount)?.allowsPrunedVersions === true)
+    return 'pruned';
   const found = versions.find((one) => one.version === version);
   return found?.writtenMs === writtenMs && found.isReadable ? 'superseded' : 'withdrawn';
 }
@@ -129,19 +130,25 @@ function isDeletedBefore(context: RolloutContext, secret: RevisionSecret, latest
   if (secret.version === 0 || latest.mount !== secret.mount) return false;
   if (latest.createdMs !== secret.createdMs) return true;
   const state = context.runtime.state(MountId(secret.mount));
-  return (
-    latest.version > 0 && kv.inventory?.secrets?.isDeletedBeforeLatest(state, secret.name, secret.version) === true
-  );
+  const catalog = findCatalog(context, secret.mount);
+  return latest.version > 0 && catalog?.isDeletedBeforeLatest?.(state, secret.name, secret.version) === true;
 }
 
-export const getApiPath = ({ path, name }: RevisionSecret): string => `${path.slice(0, -name.length)}data/${name}`;
+export function getApiPath(context: RolloutContext, { path, mount, name }: RevisionSecret): string {
+  return path.slice(0, -name.length) + (findCatalog(context, mount)?.getReadPath(name) ?? name);
+}
+
+function findCatalog({ runtime, scope }: RolloutContext, mountId: string): VersionCatalog | undefined {
+  const mount = findMountById(runtime.state(scope.mounts.system), mountId);
+  return mount && findEngine({ class: 'secret', kind: mount.kind })?.inventory?.versions;
+}
 
 function listVersions(
-  { runtime, nowMs }: RolloutContext,
+  context: RolloutContext,
   mount: string,
   name: string,
-): ReturnType<SecretCatalog['listVersions']> {
-  return kv.inventory?.secrets?.listVersions(runtime.state(MountId(mount)), name, nowMs) ?? [];
+): ReturnType<VersionCatalog['listVersions']> {
+  return findCatalog(context, mount)?.listVersions(context.runtime.state(MountId(mount)), name, context.nowMs) ?? [];
 }
 
 /** Returns undefined unless this cluster serves the mount. */
@@ -150,9 +157,9 @@ function findLatestVersion(context: RolloutContext, need: Pick<Need, 'path' | 'm
   const { path } = need;
   const forwarded = scope.id === rootNamespace ? readForwardedMounts(runtime.state(clusterMounts.forwarding)) : [];
   const found = findMountByPath(runtime.state(scope.mounts.system), path);
-  if (found?.kind !== 'kv' || found.view.path !== need.mount || forwarded.some((one) => path.startsWith(one.path)))
-    return undefined;
+  if (found?.view.path !== need.mount || forwarded.some((one) => path.startsWith(one.path))) return undefined;
   const mount = found.view.id;
+  if (findCatalog(context, mount) === undefined) return undefined;
   const name = path.slice(need.mount.length);
   const last = listVersions(context, mount, name).at(-1);
   const { version = 0, writtenMs = 0 } = last?.isReadable === true ? last : {};

@@ -1,0 +1,160 @@
+// The routes that declare a certificate. None of them contacts the CA: they record what is wanted, and wake its timer.
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { type FieldValues, listField, refuseNulls, textField } from '@lockstep/contract/fields';
+import { listPageFields } from '@lockstep/contract/list-page';
+import { type Certificate, certificateCodec, type PubliccaFact } from './facts.generated.ts';
+import { certificatePrefix, getRoleName } from './keys.ts';
+import { certificatesPerRoleMax, namesPerCertificateMax, revocationsMax } from './limits.ts';
+import { certificateNameField, hasSameNames, listNames, withHostNames } from './names.ts';
+import { defaultKeyType, keyTypes } from './private-keys.ts';
+import { findCertificate, findRole, listRoleCertificates, readRevocationList } from './records.ts';
+import { findNameProblem } from './roles.ts';
+import { readOverdue, readStatus } from './status.ts';
+
+const named = { name: certificateNameField };
+
+const certificateFields = {
+  ...named,
+  ...refuseNulls({
+    names: withHostNames(
+      listField({ description: 'The DNS names, such as *.example.com', max: namesPerCertificateMax }),
+      { allowsWildcards: true },
+    ),
+    key_type: textField({
+      description: 'Type of the private key',
+      oneOf: keyTypes,
+      creationDefault: { value: defaultKeyType },
+    }),
+  }),
+};
+
+const route = createRouteFactory<PubliccaFact>();
+
+export const certificateRoutes: readonly Route<PubliccaFact>[] = [
+  route.harmless({
+    operation: 'list',
+    path: 'certificates',
+    summary: 'List the certificates of all roles, as ROLE/NAME',
+    fields: listPageFields,
+    handle: listNames(certificatePrefix),
+  }),
+  route.harmless({
+    operation: 'list',
+    path: 'certificates/:name*',
+    summary: 'List the certificates of a role',
+    fields: { name: textField({ description: 'Name of the role', required: true }), ...listPageFields },
+    handle: (call, { name, ...page }) => listNames(`${certificatePrefix}${name.replace(/\/$/, '')}/`)(call, page),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'certificates/:name*',
+    summary: 'Declare a certificate, which the cluster then orders and renews',
+    fields: certificateFields,
+    rejectsUnknownFields: true,
+    form: {
+      noun: 'certificate',
+      update: 'merge',
+      common: ['names'],
+      actions: [
+        { title: 'Renew now', method: 'POST', path: 'renew/{name}' },
+        { title: 'Replace and revoke the key', method: 'POST', path: 'rotate/{name}' },
+      ],
+    },
+    exists: (call, { name }) => findCertificate(call.state, name) !== undefined,
+    handle: writeCertificate,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'certificates/:name*',
+    summary: 'Read the state of a certificate, and what its order waits for',
+    fields: named,
+    handle: (call, { name }) => ({ reply: readStatus(call, requireCertificate(call, name)) }),
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'certificates/:name*',
+    summary: 'Delete a certificate and its keys, without revoking it',
+    fields: named,
+    handle: (call, { name }) => ({
+      facts: findCertificate(call.state, name) === undefined ? [] : [{ type: 'certificateDeleted', name }],
+      reply: {},
+    }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'renew/:name*',
+    summary: 'Order a new certificate now, or repeat the step that has failed',
+    fields: named,
+    handle: (call, { name }) => ({ facts: [requestRenewal(call, name)], reply: {} }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'rotate/:name*',
+    summary: 'Order a new certificate now, and then revoke the earlier ones as compromised',
+    fields: named,
+    isPriority: true,
+    allowedWhenDiskFull: true,
+    handle: rotateCertificate,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'overdue',
+    summary: 'List the certificates whose order is overdue, with the causes',
+    fields: {},
+    handle: async (call) => ({ reply: await readOverdue(call) }),
+  }),
+];
+
+function requireCertificate(call: Call, name: string): Certificate {
+  const certificate = findCertificate(call.state, name);
+  if (certificate === undefined) throw new LockstepError('not-found', `certificate "${name}" is not declared`);
+  return certificate;
+}
+
+function writeCertificate(call: Call, fields: FieldValues<typeof certificateFields>): Decision<PubliccaFact> {
+  const { name } = fields;
+  const role = findRole(call.state, getRoleName(name));
+  if (role === undefined)
+    throw new LockstepError(
+      'invalid-input',
+      `role "${getRoleName(name)}" does not exist; an administrator can create it at ${call.mount.path}roles/${getRoleName(name)}`,
+    );
+  const before = findCertificate(call.state, name);
+  if (before === undefined && listRoleCertificates(call.state, role.name).length >= certificatesPerRoleMax)
+    throw new LockstepError(
+      'failed-precondition',
+      `role "${role.name}" already has ${certificatesPerRoleMax} certificates; delete one, or use another role`,
+    );
+  const names = fields.names ?? before?.names ?? [];
+  if (names.length === 0) throw fieldError('names', 'must have at least one name');
+  const problem = findNameProblem(role, names);
+  if (problem !== undefined) throw new LockstepError('invalid-input', problem, { field: 'names' });
+  const keyType = fields.key_type ?? before?.keyType ?? defaultKeyType;
+  const stored = before ?? certificateCodec.initial;
+  const isSame = hasSameNames(names, stored.names) && keyType === stored.keyType;
+  const certificate = { ...(isSame ? stored : wakeForNewVersion(call, stored)), name, names, keyType };
+  return { facts: [{ type: 'certificateWritten', ...certificate }], reply: {} };
+}
+
+function wakeForNewVersion({ now }: Call, certificate: Certificate): Certificate {
+  return { ...certificate, neededMs: certificate.neededMs || now, nextStepMs: now, retries: 0 };
+}
+
+/** An order in progress serves as the renewal, because nobody has read its key. */
+function requestRenewal(call: Call, name: string): PubliccaFact {
+  const certificate = wakeForNewVersion(call, requireCertificate(call, name));
+  return { type: 'certificateWritten', ...certificate, isRequested: true, skipsBackoff: true };
+}
+
+function rotateCertificate(call: Call, { name }: FieldValues<typeof named>): Decision<PubliccaFact> {
+  const facts = [requestRenewal(call, name), { type: 'versionsCompromised', name } as const];
+  const status = `lockstep read ${call.mount.path}certificates/${name}`;
+  if (readRevocationList(call.state, name).revocations.length >= revocationsMax)
+    throw new LockstepError(
+      'failed-precondition',
+      `the CA has yet to revoke ${revocationsMax} earlier versions of "${name}"; see ${status}`,
+    );
+  const warning = `the old certificate stays valid until the CA has issued the new one; follow that with ${status}`;
+  return { facts, reply: { warnings: [warning] } };
+}

@@ -1,0 +1,46 @@
+// The timers that undo changes at the CA and in DNS. They outlive their certificate, and the server retries them.
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { assert } from '@lockstep/contract/errors';
+import { AcmeClient } from './acme/client.ts';
+import { AcmeError } from './acme/responses.ts';
+import { removeTxtValue } from './dns/provider.ts';
+import type { IssuedCertificate, PubliccaFact } from './facts.generated.ts';
+import { findAccount, findTxtRecord, findZone, readRevocationList } from './records.ts';
+import { toDnsProvider } from './zones.ts';
+
+/** The CRL reason code (RFC 5280, section 5.3.1). */
+const keyCompromise = 1;
+
+/** Removes a value that no order needs. A deleted zone has no credentials, so its values stay. */
+export async function removeUnusedTxtValue(call: Call, id: string): Promise<Decision<PubliccaFact>> {
+  const { txt, holders = [] } = findTxtRecord(call.state, id) ?? {};
+  if (txt === undefined || holders.length > 0) return { reply: {} };
+  const zone = findZone(call.state, txt.zone);
+  if (zone !== undefined) await removeTxtValue(call, toDnsProvider(zone), txt.name, txt.value);
+  return { facts: [{ type: 'txtValueRemoved', id }], reply: {} };
+}
+
+/** Revokes the oldest compromised version of a certificate, unless it has expired. */
+export async function revokeNextVersion(call: Call, name: string): Promise<Decision<PubliccaFact>> {
+  const { version, issued } = readRevocationList(call.state, name).revocations[0] ?? {};
+  if (version === undefined || issued === undefined) return { reply: {} };
+  if (version.notAfterMs > call.cluster.time().stableMs) await revoke(call, issued);
+  return { facts: [{ type: 'revocationEnded', name }], reply: {} };
+}
+
+/**
+ * Signs the request with the certificate's own key (RFC 8555, section 7.6). That proves the compromise, which makes CAs
+ * block the key, and needs no account.
+ */
+async function revoke(call: Call, { chain, key, account, directoryUrl }: IssuedCertificate): Promise<void> {
+  const [leaf] = chain;
+  assert(leaf !== undefined && key !== undefined, 'a version has a certificate and a key');
+  const caCertificate = findAccount(call.state, account)?.caCertificate ?? '';
+  const client = new AcmeClient(call, { directoryUrl, caCertificate, key, accountUrl: '' });
+  const payload = { certificate: Buffer.from(leaf).toString('base64url'), reason: keyCompromise };
+  try {
+    await client.post('revoke the certificate', (await client.getDirectory()).revokeCert, payload);
+  } catch (error) {
+    if (!(error instanceof AcmeError) || error.problemType !== 'alreadyRevoked') throw error;
+  }
+}

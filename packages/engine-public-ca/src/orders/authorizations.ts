@@ -1,0 +1,120 @@
+// Proves control of an order's names with dns-01 challenges (RFC 8555, section 8.4).
+import { LockstepError } from '@lockstep/contract/errors';
+import { createResponseError, parseAuthorization, type RemoteAuthorization } from '../acme/responses.ts';
+import { findChallengeName, findNameServers, findServerWithoutValue } from '../dns/lookups.ts';
+import { isInZone } from '../dns/names.ts';
+import { addTxtValue } from '../dns/provider.ts';
+import type { Authorization, Order, TxtValue, Zone } from '../facts.generated.ts';
+import { authorizationsPerStepMax } from '../limits.ts';
+import { findZone } from '../records.ts';
+import { findEnclosingZone, toDnsProvider } from '../zones.ts';
+import { proceed, retry, shorten, type Step, type StepContext } from './step.ts';
+
+/** The stages of an authorization. The numbers are stored. */
+const stages = { created: 0, recorded: 1, added: 2, visible: 3, answered: 4 } as const;
+
+/**
+ * Takes some authorizations to their next stage. All of them pass a stage before any passes the next, so the CA never
+ * caches a record that has only one of the values for a name and its wildcard.
+ *
+ * @returns Undefined if all challenges are answered.
+ */
+export async function advanceAuthorizations(context: StepContext, order: Order): Promise<Step | undefined> {
+  const { call, certificate } = context;
+  const stage = Math.min(stages.answered, ...order.authorizations.map((one) => one.stage));
+  if (stage === stages.answered) return undefined;
+  if (stage === stages.visible && certificate.answerMs > call.now)
+    return proceed(context, {
+      waitingFor: "the end of the zone's propagation_delay",
+      nextStepMs: certificate.answerMs,
+    });
+  const authorizations = [...order.authorizations];
+  let { answerMs } = certificate;
+  const batch = [...authorizations.entries()].filter(([, one]) => one.stage === stage);
+  for (const [index, authorization] of batch.slice(0, authorizationsPerStepMax)) {
+    const { txt } = authorization;
+    if (txt === undefined) {
+      authorizations[index] = await chooseTxtValue(context, order, authorization);
+      continue;
+    }
+    const zone = requireZone(context, txt);
+    if (stage === stages.recorded) await addTxtValue(call, toDnsProvider(zone), txt.name, txt.value);
+    if (stage === stages.added) {
+      const missing = await findMissingValue(context, zone, txt);
+      if (missing !== undefined) return retry(context, { ...missing, order: { ...order, authorizations }, answerMs });
+      answerMs = Math.max(answerMs, call.now + 1_000 * zone.propagationDelaySeconds);
+    }
+    if (stage === stages.visible) await answerChallenge(context, authorization);
+    authorizations[index] = { ...authorization, stage: stage + 1 };
+  }
+  const waitingFor = stage < stages.added ? 'the update of the DNS zone' : 'the CA to validate the names';
+  return proceed(context, { order: { ...order, authorizations }, answerMs, waitingFor, lastError: '' });
+}
+
+async function readAuthorization({ client }: StepContext, { url }: Authorization): Promise<RemoteAuthorization> {
+  return parseAuthorization((await client.post('show an authorization', url)).body);
+}
+
+async function chooseTxtValue(context: StepContext, order: Order, stored: Authorization): Promise<Authorization> {
+  const { domain, isPending, challenge } = await readAuthorization(context, stored);
+  if (!isPending) return { ...stored, stage: stages.answered };
+  if (!order.names.includes(domain) && !order.names.includes(`*.${domain}`))
+    throw createResponseError('an authorization for a name that was not ordered');
+  if (challenge === undefined)
+    throw new LockstepError('failed-precondition', `the CA offers no dns-01 challenge for ${domain}; use another CA`);
+  const location = await locateChallenge(context, domain);
+  const value = context.client.computeTxtValue(challenge.token);
+  return { ...stored, stage: stages.recorded, txt: { ...location, value } };
+}
+
+/** Whoever controls a name's DNS chooses its CNAME, so the role must allow the target. */
+async function locateChallenge({ call, role }: StepContext, domain: string): Promise<Omit<TxtValue, 'value'>> {
+  const start = `_acme-challenge.${domain}`;
+  const requireEnclosingZone = (name: string): Zone => {
+    const zone = findEnclosingZone(call.state, name);
+    if (zone !== undefined) return zone;
+    throw new LockstepError(
+      'failed-precondition',
+      `no zone contains ${name}; an administrator can declare one at ${call.mount.path}zones/DOMAIN`,
+    );
+  };
+  if (role.allowedCnameDomains.length === 0) requireEnclosingZone(start);
+  const name = await findChallengeName(call, domain, (next) => {
+    const zone = findEnclosingZone(call.state, next);
+    if (zone?.provider === 'rfc2136' && zone.checkServers.length === 0) return [zone.server];
+    return zone === undefined || zone.checkServers.length === 0 ? role.resolvers : zone.checkServers;
+  });
+  if (name !== start && !role.allowedCnameDomains.some((allowed) => isInZone(name, allowed)))
+    throw new LockstepError(
+      'failed-precondition',
+      `${start} is a CNAME for ${name}; an administrator can add that name to the allowed_cname_domains of role "${role.name}"`,
+    );
+  return { zone: requireEnclosingZone(name).name, name };
+}
+
+function requireZone({ call }: StepContext, txt: TxtValue): Zone {
+  const zone = findZone(call.state, txt.zone);
+  if (zone !== undefined) return zone;
+  throw new LockstepError('failed-precondition', `zone "${txt.zone}" was deleted during the order; declare it again`);
+}
+
+/** Returns the status to show if a server of the zone lacks the value. */
+async function findMissingValue(
+  { call, role }: StepContext,
+  zone: Zone,
+  { name, value }: TxtValue,
+): Promise<{ readonly waitingFor: string; readonly lastError: string } | undefined> {
+  const sources = zone.provider === 'rfc2136' ? [zone.server] : role.resolvers;
+  const servers = zone.checkServers.length > 0 ? zone.checkServers : await findNameServers(call, zone.name, sources);
+  const missing = await findServerWithoutValue(call, servers, name, value);
+  if (missing === undefined) return undefined;
+  // An operator, or the late removal for an earlier order with the same authorization, may have deleted the value.
+  await addTxtValue(call, toDnsProvider(zone), name, value);
+  return { waitingFor: `the TXT record ${name} at ${missing.server}`, lastError: shorten(missing.problem ?? '') };
+}
+
+/** An earlier leader may have answered the challenge, and some CAs refuse a second answer. */
+async function answerChallenge(context: StepContext, authorization: Authorization): Promise<void> {
+  const { challenge } = await readAuthorization(context, authorization);
+  if (challenge?.isPending === true) await context.client.post('start a validation', challenge.url, {});
+}

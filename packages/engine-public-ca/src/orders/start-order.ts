@@ -1,0 +1,65 @@
+import type { Call } from '@lockstep/contract/engine';
+import type { AcmeResponse } from '../acme/client.ts';
+import { AcmeError, parseOrder, requireUrl } from '../acme/responses.ts';
+import { authorizationCodec, type PrivateKey } from '../facts.generated.ts';
+import { stepRetryMsMax } from '../limits.ts';
+import { generatePrivateKey } from '../private-keys.ts';
+import { findAccount, findCertificate, readHistory } from '../records.ts';
+import { findOrderDelay } from './order-history.ts';
+import { proceed, recordFailure, type Step, type StepContext } from './step.ts';
+
+/**
+ * Records an attempt, and only then creates the order. The backoff therefore also holds if the response is lost, or the
+ * order cannot be recorded. Of two leaders, only one can record the attempt.
+ */
+export async function startOrder(context: StepContext): Promise<Step> {
+  const { call, certificate, client, history } = context;
+  const delay = findOrderDelay(context);
+  if (delay !== undefined) {
+    // The step is repeated meanwhile, because a change of the account does not wake it.
+    const nextStepMs = Math.min(delay.untilMs, call.now + stepRetryMsMax);
+    return proceed(context, { waitingFor: delay.waitingFor, nextStepMs });
+  }
+  // A CA that is down fails here, which does not lengthen the backoff.
+  await client.prepareNonce();
+  const key = await generatePrivateKey(call, certificate.keyType);
+  const attempt = { ...history, attempts: history.attempts + 1, attemptedMs: call.now };
+  const changes = { waitingFor: 'the CA to create the order', skipsBackoff: false };
+  const step = proceed(context, changes, { type: 'historyWritten', ...attempt });
+  return { ...step, effect: (during) => createOrder(during, context, key) };
+}
+
+async function createOrder(call: Call, context: StepContext, key: PrivateKey): Promise<Step> {
+  const { names, name } = context.certificate;
+  const outcome = await sendOrder(context)
+    .then(({ location, body }) => ({ url: requireUrl(location, 'Location'), urls: parseOrder(body).authorizations }))
+    .catch((error: unknown) => ({ error }));
+  // The records may have changed since the first transaction. The next step compares the order with them.
+  const certificate = findCertificate(call.state, name);
+  const account = findAccount(call.state, context.account.name);
+  if (certificate === undefined || certificate.order !== undefined || account === undefined) return { reply: {} };
+  const current = { ...context, call, certificate, account, history: readHistory(call.state, context.history.id) };
+  if ('error' in outcome) return recordFailure(current, outcome.error);
+  const authorizations = outcome.urls.map((url) => ({ ...authorizationCodec.initial, url }));
+  const order = { url: outcome.url, accountUrl: context.account.url, names, key, authorizations, isFinalizing: false };
+  return proceed(current, { order, orderStartedMs: call.now, answerMs: 0, lastError: '' });
+}
+
+async function sendOrder({ certificate, role, account, client, latest }: StepContext): Promise<AcmeResponse> {
+  const { newOrder, renewalInfo } = await client.getDirectory();
+  const identifiers = certificate.names.map((value) => ({ type: 'dns', value }));
+  const send = (replaces?: string): Promise<AcmeResponse> =>
+    client.post('create the order', newOrder, { identifiers, profile: role.profile || undefined, replaces });
+  const hasPredecessor =
+    latest?.accountUrl === account.url &&
+    latest.renewalId !== '' &&
+    latest.names.some((name) => certificate.names.includes(name));
+  if (renewalInfo === undefined || !hasPredecessor) return await send();
+  try {
+    return await send(latest.renewalId);
+  } catch (error) {
+    // CAs refuse `replaces` (RFC 9773, section 5) as alreadyReplaced, conflict or malformed, for example after a lost order.
+    if (error instanceof AcmeError && error.isFinal) return await send();
+    throw error;
+  }
+}

@@ -1,0 +1,75 @@
+// What the steps of a certificate receive, and how they record their outcome.
+import { computeBackoffMs } from '@lockstep/contract/backoff';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { truncateText } from '@lockstep/contract/truncate-text';
+import type { AcmeClient } from '../acme/client.ts';
+import { AcmeError } from '../acme/responses.ts';
+import type {
+  Account,
+  Certificate,
+  IssuedCertificate,
+  OrderHistory,
+  PubliccaFact,
+  Role,
+  Version,
+} from '../facts.generated.ts';
+import { errorLengthMax, historyPeriodMs, stepRetryMsInitial, stepRetryMsMax } from '../limits.ts';
+
+export type Step = Decision<PubliccaFact>;
+
+export interface StepContext {
+  readonly call: Call;
+  readonly certificate: Certificate;
+  readonly role: Role;
+  readonly account: Account;
+  readonly client: AcmeClient;
+  /** The history of the certificate's names at the account's CA. */
+  readonly history: OrderHistory;
+  readonly latest: (Version & IssuedCertificate) | undefined;
+}
+
+type Subject = Pick<StepContext, 'call' | 'certificate'>;
+
+/** Records the changes of a step with `others`. The next step runs at once, unless `changes` has its time. */
+export function proceed(
+  { call, certificate }: Subject,
+  changes: Partial<Certificate>,
+  ...others: readonly PubliccaFact[]
+): Step {
+  const next = { ...certificate, nextStepMs: call.now, retries: 0, ...changes };
+  return { facts: [...others, { type: 'certificateWritten', ...next }], reply: {} };
+}
+
+/** Repeats the step later, with a delay that grows while nothing changes. */
+export function retry(subject: Subject, changes: Partial<Certificate>, ...others: readonly PubliccaFact[]): Step {
+  const { retries } = subject.certificate;
+  const nextStepMs = subject.call.now + computeBackoffMs(retries, stepRetryMsInitial, stepRetryMsMax);
+  return proceed(subject, { ...changes, nextStepMs, retries: retries + 1 }, ...others);
+}
+
+/** Ends the order. Its TXT values are then removed, and the order history decides when the next one starts. */
+export function abandonOrder(subject: Subject, reason: string): Step {
+  return proceed(subject, { order: undefined, waitingFor: '', lastError: shorten(reason) });
+}
+
+/**
+ * Records the failure of the CA or of a DNS server, and keeps the order.
+ *
+ * @throws The error, if it is not a `LockstepError`.
+ */
+export function recordFailure(context: StepContext, error: unknown): Step {
+  if (!(error instanceof LockstepError)) throw error;
+  const { call, account, history } = context;
+  const facts: PubliccaFact[] = [];
+  if (error instanceof AcmeError && error.retryAfterMs !== undefined) {
+    const retryAfterMs = Math.min(error.retryAfterMs, call.now + historyPeriodMs);
+    facts.push({ type: 'historyWritten', ...history, retryAfterMs });
+  }
+  // A CA's staging environment forgets its accounts when it is reset.
+  if (error instanceof AcmeError && error.problemType === 'accountDoesNotExist')
+    facts.push({ type: 'accountWritten', ...account, url: '' });
+  return retry(context, { lastError: shorten(error.message) }, ...facts);
+}
+
+export const shorten = (message: string): string => truncateText(message, 2 * errorLengthMax);
