@@ -62,13 +62,17 @@ const samples: { readonly [path: string]: JsonObject } = {
   'identity/oidc/role': { key: 'sample' },
   'pki/delegations': { mount: 'spiffe', common_name: 'Workloads', max_ttl: '48h' },
   'pki/roles': { ou: ['Sales, North'], key_type: 'ec' },
+  'public-ca/accounts': { directory_url: 'https://127.0.0.1:1/directory', agree_to_terms: true },
+  'public-ca/roles': { account: 'sample' },
+  'public-ca/zones': { server: '127.0.0.1:1', tsig_name: 'acme', tsig_secret: btoa(secret) },
   'spiffe/config': { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' },
   'spiffe/federation': { profile: 'static', bundle: certificate },
   'spiffe/role': { template: '/web' },
   'ssh/roles': { key_type: 'ca', allow_user_certificates: true },
 };
-/** Resources that need a database, generated IDs or a program. Other tests cover aliases and MFA. */
-const unsampled = /static-roles|config\/sts|mfa|alias\/id|cel\/roles|zeroaddress|config\/issuers|pki\/config\/keys/;
+/** Resources that need a database, a CA, generated IDs or a program. Other tests cover aliases and MFA. */
+const unsampled =
+  /static-roles|public-ca\/certificates|config\/sts|mfa|alias\/id|cel\/roles|zeroaddress|config\/issuers|pki\/config\/keys/;
 
 let node: TestNode;
 let types: readonly ResourceType[];

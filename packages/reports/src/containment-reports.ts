@@ -112,7 +112,7 @@ export type ExposedItem = {
    */
   readonly is_written_after_block: boolean | null;
   /**
-   * For a static account whose role exists: `count` writes to `path`, in `namespace`, replace all of its credentials.
+   * For a static account or a certificate's key that exists: `count` writes to `path`, in `namespace`, replace it.
    */
   readonly rotation: { readonly path: string; readonly count: number } | null;
   /** Where a service runs now, such as `hosts web`. Empty if the service is gone, and for any other item. */

@@ -82,7 +82,9 @@ function createContainCommand(name: string, summary: string, examples: readonly 
   return command(name, summary, examples)
     .option('--dry-run', 'only show what would be revoked, spared and listed')
     .option('--reason <text>', 'the reason, for the incident record')
-    .addOption(new Option('--rotate', 'also rotate the static accounts that it read').conflicts('wait'))
+    .addOption(
+      new Option('--rotate', 'also rotate the static accounts and certificate keys that it read').conflicts('wait'),
+    )
     .option('--no-wait', 'return once the principal is blocked')
     .option('-y, --yes', 'do not ask before revoking credentials that others may be using')
     .option(

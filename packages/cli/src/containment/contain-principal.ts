@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { computeBackoffMs } from '@lockstep/contract/backoff';
 import type { ContainRequest } from '@lockstep/reports/containment-reports';
+import { describeMissingRotation, describeRotation, isRotatable } from '@lockstep/reports/exposed-rotation';
 import { tableRowsDefault } from '../access/read-report.ts';
 import { resolveLimit } from '../access/report-command.ts';
 import { formatCount, formatLines } from '../access/report-text.ts';
@@ -115,20 +116,18 @@ function isTransient({ status }: CliError): boolean {
   return status === undefined || status === 429 || status >= 500;
 }
 
-/** Rotates the listed static accounts, and returns the failures. */
+/** Rotates the listed static accounts and certificate keys, and returns the failures. */
 async function rotateAccounts({ api, terminal }: CommandSession, id: string): Promise<readonly string[]> {
   const { replace } = await readStatus(api, id, Number.POSITIVE_INFINITY);
   const failures: string[] = [];
-  for (const { namespace, path, rotation } of replace.items.filter(({ kind }) => kind === 'static-account')) {
+  for (const { kind, namespace, path, rotation } of replace.items.filter(isRotatable)) {
     if (rotation === null) {
-      failures.push(
-        `${namespace}${path} was not rotated: no role has this path; change the account's credential by hand`,
-      );
+      failures.push(`${namespace}${path} was not rotated: ${describeMissingRotation(kind)}`);
       continue;
     }
     try {
       for (let done = 0; done < rotation.count; done++) await api.forLookup().call('write', namespace + rotation.path);
-      terminal.printError(formatLines([`Rotated ${namespace}${path}.`]));
+      terminal.printError(formatLines([describeRotation(kind, namespace + path)]));
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
       failures.push(`${namespace}${path} was not rotated: ${error.message}`);

@@ -88,6 +88,12 @@ const objects: { readonly [path: string]: JsonObject } = {
   'pki/cel/roles/a': { cel_program: { expression: "'denied'" } },
   'pki/roles/ec': { key_type: 'ec', max_ttl: '1h' },
   'pki/roles/any': { key_type: 'any', key_usage: [] },
+  // Each of these three needs the next one.
+  'public-ca/certificates/a/web': { names: ['example.com'] },
+  'public-ca/roles/a': { account: 'a', allowed_domains: ['example.com'] },
+  'public-ca/accounts/a': { directory_url: 'https://127.0.0.1:1/directory', agree_to_terms: true },
+  'public-ca/zones/example.com': { server: '127.0.0.1:1', tsig_name: 'a', tsig_secret: 'c2VjcmV0' },
+  'public-ca/zones/example.net': { provider: 'route53', hosted_zone_id: 'Z1', access_key: 'a', secret_key: 'b' },
   'spiffe/role/a': { template: '/web' },
   'spiffe/federation/other.org': { profile: 'static', bundle: certificate },
   // It is applied before the role, which needs it.

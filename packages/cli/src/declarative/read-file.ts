@@ -234,12 +234,13 @@ function sortByDependency(
   const isConfiguration = ({ path }: DeclaredResource): boolean => path.includes('/config/');
   // A mount's `config` may need a parent's delegation, and its roles may need the `config`.
   // That of an object, such as a transit key, follows the object.
-  const rank = ({ path }: DeclaredResource): number =>
-    path.includes('/delegations/')
-      ? 0
-      : path.endsWith('/config') && !paths.has(path.slice(0, -'/config'.length))
-        ? 1
-        : 2;
+  // A public certificate needs its role, which needs its account.
+  const rank = ({ path, data }: DeclaredResource): number => {
+    if ('names' in data && path.includes('/certificates/')) return 3;
+    if (path.includes('/delegations/')) return 0;
+    if ('directory_url' in data) return 1;
+    return path.endsWith('/config') && !paths.has(path.slice(0, -'/config'.length)) ? 1 : 2;
+  };
   // Rotation is enabled last, because it needs the CAs and delegations, and checks the roles and URLs.
   const rotations = objects.filter(({ path }) => path.endsWith('/config/rotation'));
   // A mount with a parent, such as a trust domain, follows them, because the parent may obtain its first CA from its

@@ -10,6 +10,7 @@ import type {
   ReleaseRequest,
   StatusRequest,
 } from '@lockstep/reports/containment-reports';
+import { describeMissingRotation, describeRotation, isRotatable } from '@lockstep/reports/exposed-rotation';
 import { ApiError, encodePath, type Requester } from './request.ts';
 
 interface Routes {
@@ -70,16 +71,16 @@ export async function readWholeStatus(request: Requester, principal: string): Pr
   return status;
 }
 
-/** Rotates the static accounts that a containment lists. Returns a sentence with the outcome for each. */
+/** Rotates the static accounts and certificate keys that a containment lists. Returns a sentence with the outcome for each. */
 export async function rotateAccounts(request: Requester, principal: string): Promise<readonly string[]> {
   const { replace } = await readWholeStatus(request, principal);
   const outcomes: string[] = [];
-  for (const { namespace, path, rotation } of replace.items.filter(({ kind }) => kind === 'static-account')) {
+  for (const { kind, namespace, path, rotation } of replace.items.filter(isRotatable)) {
     try {
-      if (rotation === null) throw new ApiError(404, "no role has this path; change the account's credential by hand");
+      if (rotation === null) throw new ApiError(404, describeMissingRotation(kind));
       for (let done = 0; done < rotation.count; done++)
         await request(encodePath(namespace + rotation.path), { method: 'POST' });
-      outcomes.push(`Rotated ${namespace}${path}.`);
+      outcomes.push(describeRotation(kind, namespace + path));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       outcomes.push(`${namespace}${path} was not rotated: ${error.message}`);

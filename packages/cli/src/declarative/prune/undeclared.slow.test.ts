@@ -53,6 +53,10 @@ const fillings: { readonly [mount: string]: readonly Filling[] } = {
   'auth/spiffe': [],
   'auth/userpass': [{ 'users/a': { password: 'a' } }],
   'mounts/aws': [{ 'config/root': { access_key: 'a', secret_key: 'a' } }],
+  'mounts/public-ca': [
+    { 'accounts/a': { directory_url: 'https://127.0.0.1:1/directory', agree_to_terms: true } },
+    { 'zones/example.com': { server: '127.0.0.1:1', tsig_name: 'a', tsig_secret: 'c2VjcmV0' } },
+  ],
   'mounts/database': [{ 'config/a': connection }],
   'mounts/kv-v1': [{ 'folder/a': { a: 'b' } }],
   'mounts/kv-v2': [

@@ -1,4 +1,5 @@
 import type { Containment, ContainmentStatus } from '@lockstep/reports/containment-reports';
+import { isRotatable } from '@lockstep/reports/exposed-rotation';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { callContainment, readStatusPage, readWholeStatus, rotateAccounts } from '../../api/containment.ts';
@@ -69,8 +70,8 @@ function Header({ status: { containment, replace, logins }, onChange }: HeaderPr
     setWarnings((await callContainment(request, 'release', { principal })).warnings);
     onChange();
   };
-  const mayHaveAccounts =
-    replace.total > replace.items.length || replace.items.some(({ kind }) => kind === 'static-account');
+  const mayHaveAccounts = replace.total > replace.items.length || replace.items.some(isRotatable);
+  const hasKeys = replace.items.some(({ kind }) => kind === 'certificate-key');
   return (
     <>
       <header class="title">
@@ -78,8 +79,8 @@ function Header({ status: { containment, replace, logins }, onChange }: HeaderPr
         <span class="buttons">
           {mayHaveAccounts ? (
             <ConfirmButton
-              label="Rotate static accounts"
-              question="Rotate the listed static accounts?"
+              label={hasKeys ? 'Rotate accounts and keys' : 'Rotate static accounts'}
+              question={`Rotate the listed static accounts${hasKeys ? ' and certificate keys' : ''}?`}
               onConfirm={rotate}
             >
               Other clients of these accounts must read the new passwords.

@@ -6,6 +6,7 @@ import { toApiError } from '../../api/use-query.ts';
 import { formatCount } from '../../components/count.ts';
 import { accessChecks, accessRequestCheck } from './access-checks.ts';
 import { type Check, checks, type Finding } from './checks.ts';
+import { publicCertificateCheck } from './public-certificates.ts';
 import { serviceChecks } from './service-checks.ts';
 
 /** In the order of the page. */
@@ -20,7 +21,7 @@ interface Result extends Pick<Finding, 'summary' | 'details'> {
 /** Runs the checks that the token may run, shows the worst results first, and names the other checks. */
 export function AttentionList(): JSX.Element {
   const session = useSession();
-  const relevant = [...serviceChecks, accessRequestCheck, ...checks, ...accessChecks].filter(
+  const relevant = [...serviceChecks, accessRequestCheck, ...checks, publicCertificateCheck, ...accessChecks].filter(
     (one) => one.applies?.(session) !== false,
   );
   const allowed = relevant.filter(({ isAllowed }) => isAllowed(session.permissions, session.mounts));

@@ -15,6 +15,7 @@ import { capitalize, isPrincipalType } from '../../forms/schema.ts';
 import { navigate } from '../../router.ts';
 import { ObjectTabs } from '../inventory/object-tabs.tsx';
 import { DerivedNotice } from '../services/derived-notice.tsx';
+import { CertificateStatus } from './certificate-status.tsx';
 import { buildMountLink } from './mount-list.tsx';
 
 interface ResourcePageProps {
@@ -61,6 +62,7 @@ export function ResourcePage({ resource, links, backLink }: ResourcePageProps): 
         />
       ) : null}
       {values === undefined ? null : <IdentityNotes stored={values} />}
+      {values === undefined ? null : <CertificateStatus stored={values} />}
       <QueryResult query={stored} resource={`this ${type.noun}`}>
         {(found) =>
           found !== undefined && type.editForm.update === 'none' ? (
@@ -128,7 +130,9 @@ function Actions({ resource, title, onDeleted }: ActionsProps): JSX.Element {
               action.method === 'GET' ? {} : { method: 'POST', body: {} },
             );
             setResult(
-              action.isRotation ? { title: 'Rotated', response: { ...response, data: {} } } : { title, response },
+              action.isRotation
+                ? { title: response.warnings.length === 0 ? 'Rotated' : title, response: { ...response, data: {} } }
+                : { title, response },
             );
           }}
         />
