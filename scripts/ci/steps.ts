@@ -35,7 +35,7 @@ const plugins = [
 ];
 const controlPlane = ['etcd', 'kube-apiserver', 'kube-controller-manager'];
 const deployChecks = ['actionlint', 'docker-compose', 'hadolint', 'helm', 'logrotate', 'promtool', 'systemd-analyze'];
-const publicCaTools = ['named', 'pebble', 'pebble-challtestsrv'];
+const publicCaTools = ['named', 'nginx', 'pebble', 'pebble-challtestsrv'];
 const protocolTools = ['certtool', 'gpg', 'grpcurl', 'haproxy', 'keytool', 'lego', 'pkits', 'sshd', 'tinyproxy'];
 
 // biome-ignore format: table
@@ -90,7 +90,7 @@ const rows: readonly Row[] = [
     suites: { mysql: [] }, tools: ['mysqld'] },
   { name: 'docs', part: 'programs', tier: 'full', limitMinutes: 30, privilege: 'root',
     summary: 'Run the commands in the documentation',
-    suites: { docs: ['test/docs'] }, tools: ['bao', 'bwrap', 'cc', 'grpcurl', 'ip', 'moto_server', 'nginx',
+    suites: { docs: ['test/docs'] }, tools: ['bao', 'bwrap', 'cc', 'grpcurl', 'ip', 'moto_server', ...publicCaTools,
     'pgbouncer', 'pkcs11-tool', 'prometheus', 'promtool', 'psql', 'psycopg', 'slapd', 'softhsm2-util', 'sshd', 'vault',
     ...databases] },
 

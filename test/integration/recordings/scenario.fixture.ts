@@ -30,6 +30,7 @@ import { secretsScenarioVerificationRequests, runSecretsEnginesScenario } from '
 import { issuanceLimitScenarioFacts } from './backpressure-scenario.fixture.ts';
 import { runRawImportScenario } from './raw-import-scenario.fixture.ts';
 import { acmeScenarioFacts } from './acme-scenario.fixture.ts';
+import { publicCaVerificationRequests, runPublicCaScenario } from './public-ca-scenario.fixture.ts';
 import { awsScenarioVerificationRequests, runAwsScenario } from './aws-scenario.fixture.ts';
 import { databaseScenarioVerificationRequests, runDatabaseScenario } from './database-scenario.fixture.ts';
 import { runEngineScenarios } from './engine-scenarios.fixture.ts';
@@ -109,6 +110,7 @@ export class BackwardCompatibilityScenario {
     await runLdapScenario((request) => this.#send(request), record);
     await runDatabaseScenario((request) => this.#send(request), record);
     await runAwsScenario((request) => this.#send(request), record);
+    await runPublicCaScenario((request) => this.#send(request), record);
     await runSecretsEnginesScenario((request) => this.#send(request));
     for (const [path, fact] of Object.entries(services.fieldLossFacts)) await record(path, [fact]);
     await runRawImportScenario((request) => this.#send(request));
@@ -185,6 +187,7 @@ export class BackwardCompatibilityScenario {
       ...secretsScenarioVerificationRequests,
       ...databaseScenarioVerificationRequests,
       ...awsScenarioVerificationRequests,
+      ...publicCaVerificationRequests,
       ...accessScenarioVerificationRequests,
       ...ldapScenarioVerificationRequests,
       ...oidcProviderVerificationRequests,

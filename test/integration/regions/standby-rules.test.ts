@@ -68,7 +68,7 @@ test('every write route and every fact of a secrets engine has a reviewed rule (
 
 function listFactTypes(kind: string): readonly string[] {
   // The folder `aws` has the facts of the auth method.
-  const folder = kind === 'aws' ? 'awssecrets' : kind;
+  const folder = kind === 'aws' ? 'awssecrets' : kind.replace('-', '');
   const proto = readFileSync(join(repositoryRoot, `protos/lockstep/facts/${folder}/v1/facts.proto`), 'utf8');
   const [oneof = ''] = /oneof fact \{[^}]*/.exec(proto) ?? [];
   return [...oneof.matchAll(/(\w+) = \d+/g)].map(([, name = '']) =>
