@@ -11,6 +11,7 @@ export const unreachedFacts: { readonly [reason: string]: readonly string[] } = 
     'awssecrets: userDeleted',
     'awssecrets: userLeased',
   ],
+  'needs a week without an order for the same names': ['publicca: historyDeleted'],
   'is recorded only by 0.1.0-rc.2': ['host: obsoleteKeysDeleted'],
   'needs a connection to an LDAP server': ['ldap: failuresReset', 'ldap: loginFailed'],
   'needs a connection to an OIDC provider': ['jwt: confirmedLoginDeleted', 'jwt: loginConfirmed'],

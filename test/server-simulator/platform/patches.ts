@@ -1,5 +1,6 @@
 // The only lines of the source that a simulation changes.
 import { patchSources } from '../../support/patch-sources.ts';
+import { publicCaPatches } from './public-ca.ts';
 import { stsPatches } from './sts.ts';
 
 const publish = (channel: string, message: string): string =>
@@ -7,6 +8,7 @@ const publish = (channel: string, message: string): string =>
 
 patchSources([
   ...stsPatches,
+  ...publicCaPatches,
   // coverage.ts observes facts and routes.
   {
     module: '/apply/apply-transaction.ts',
