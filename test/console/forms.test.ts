@@ -63,7 +63,7 @@ const samples: { readonly [path: string]: JsonObject } = {
   'pki/delegations': { mount: 'spiffe', common_name: 'Workloads', max_ttl: '48h' },
   'pki/roles': { ou: ['Sales, North'], key_type: 'ec' },
   'public-ca/accounts': { directory_url: 'https://127.0.0.1:1/directory', agree_to_terms: true },
-  'public-ca/roles': { account: 'sample' },
+  'public-ca/roles': { account: 'main' },
   'public-ca/zones': { server: '127.0.0.1:1', tsig_name: 'acme', tsig_secret: btoa(secret) },
   'spiffe/config': { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' },
   'spiffe/federation': { profile: 'static', bundle: certificate },
@@ -94,6 +94,7 @@ beforeAll(async () => {
   node = await startTestNode();
   for (const type of engines) await request(`sys/mounts/${type}`, { method: 'POST', body: { type } });
   for (const type of methods) await request(`sys/auth/${type}`, { method: 'POST', body: { type } });
+  await request('public-ca/accounts/main', { method: 'POST', body: samples['public-ca/accounts'] });
   const documents = await Promise.all(mounts.map((mount) => readMountDocument(request, mount)));
   types = documents.flatMap(listResourceTypes);
   resources = types

@@ -422,7 +422,6 @@ export const serverFilesThatTestEngineKinds: readonly string[] = [
   'features/api/plugins/plugin-routes.ts',
   'features/workloads/services/diagnosis/check-needs.ts',
   'features/workloads/services/host-groups.ts',
-  'features/workloads/services/rollouts/revisions.ts',
   'features/workloads/services/service-entity.ts',
   'request/audit/audited-request.ts',
   'request/authorize/audited-workload.ts',

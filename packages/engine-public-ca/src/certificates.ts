@@ -86,6 +86,7 @@ export const certificateRoutes: readonly Route<PubliccaFact>[] = [
     path: 'renew/:name*',
     summary: 'Order a new certificate now, or repeat the step that has failed',
     fields: named,
+    rejectsUnknownFields: true,
     handle: (call, { name }) => ({ facts: [requestRenewal(call, name)], reply: {} }),
   }),
   route.reviewed({
@@ -93,6 +94,7 @@ export const certificateRoutes: readonly Route<PubliccaFact>[] = [
     path: 'rotate/:name*',
     summary: 'Order a new certificate now, and then revoke the earlier ones as compromised',
     fields: named,
+    rejectsUnknownFields: true,
     isPriority: true,
     allowedWhenDiskFull: true,
     handle: rotateCertificate,
@@ -133,7 +135,8 @@ function writeCertificate(call: Call, fields: FieldValues<typeof certificateFiel
   const keyType = fields.key_type ?? before?.keyType ?? defaultKeyType;
   const stored = before ?? certificateCodec.initial;
   const isSame = hasSameNames(names, stored.names) && keyType === stored.keyType;
-  const certificate = { ...(isSame ? stored : wakeForNewVersion(call, stored)), name, names, keyType };
+  // The stored time of the next step would replace an earlier timer, which a change of the role may have set.
+  const certificate = { ...(isSame ? stored : wakeForNewVersion(call, stored)), name, names, keyType, nextStepMs: call.now };
   return { facts: [{ type: 'certificateWritten', ...certificate }], reply: {} };
 }
 

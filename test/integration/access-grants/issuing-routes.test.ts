@@ -47,7 +47,7 @@ const issuingRoutes = [
   .filter(
     ({ issues, exposes, summary, path, isPublic }) =>
       issues !== undefined ||
-      (typeof exposes === 'object' && !['secret', 'static-account', 'key'].includes(exposes.kind)) ||
+      (typeof exposes === 'object' && !['secret', 'static-account', 'key', 'certificate-key'].includes(exposes.kind)) ||
       (!isPublic &&
         /^(generate|issue|mint|sign|cross-sign|invite|create .*token\b(?! role))/i.test(summary) &&
         !otherResults.some((pattern) => pattern.test(path))),

@@ -25,10 +25,11 @@ async function startProxy(target: string, deliver: () => Promise<boolean>): Prom
   return `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
 }
 
-test.skipIf(!hasBind || !hasPebble)(
+test(
   'a leader that is killed after each change at the CA or in DNS leaves one certificate and no TXT value',
   { timeout: 400_000 },
-  async () => {
+  async ({ skip }) => {
+ skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
     using bind = await startBind({ 'example.com': [] });
     using pebble = await startPebble({ dnsServer: bind.server });
     await using cluster = await TestCluster.start({ nodes: 3 });

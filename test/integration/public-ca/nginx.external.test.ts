@@ -43,7 +43,9 @@ async function startWebHost(resources: AsyncDisposableStack, node: TestNode, nam
   await machine.startAgent();
   await waitForService(machine, 'shop-web', isReady);
   const nginx = spawn('nginx', ['-p', machine.folder, '-c', 'nginx.conf', '-e', 'error.log'], { stdio: 'inherit' });
-  resources.defer(async () => void (nginx.kill() && (await once(nginx, 'exit'))));
+  resources.defer(async () => {
+ if (nginx.kill()) await once(nginx, 'exit');
+});
   return port;
 }
 
@@ -58,10 +60,11 @@ async function shakeHands(port: number, ca: string): Promise<string> {
   }
 }
 
-test.skipIf(!hasBind || !hasPebble || !hasNginx)(
+test(
   'nginx on three hosts serves a wildcard certificate through five renewals and a theft',
   { timeout: 500_000 },
-  async () => {
+  async ({ skip }) => {
+ skip(!hasBind || !hasPebble || !hasNginx, 'BIND, Pebble or nginx is not installed');
     await using resources = new AsyncDisposableStack();
     const bind = resources.use(await startBind({ 'example.com': [] }));
     const profiles = { default: { description: '', validityPeriod: lifetimeSeconds } };

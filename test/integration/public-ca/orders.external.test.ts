@@ -19,7 +19,6 @@ import {
   waitForCertificate,
 } from './public-ca.fixture.ts';
 
-const external = test.skipIf(!hasBind || !hasPebble);
 const minuteMs = 60_000;
 
 async function startNode(): Promise<TestNode> {
@@ -28,7 +27,8 @@ async function startNode(): Promise<TestNode> {
   return node;
 }
 
-external('orders with a binding and rejected nonces, replaces a stolen RSA key, and follows a revocation', async () => {
+test('orders with a binding and rejected nonces, replaces a stolen RSA key, and follows a revocation', async ({ skip }) => {
+ skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
   using bind = await startBind({ 'example.com': [] });
   const eab = { eab_key_id: 'shop', eab_hmac_key: Buffer.alloc(32, 'a').toString('base64url') };
   using pebble = await startPebble({
@@ -68,7 +68,8 @@ external('orders with a binding and rejected nonces, replaces a stolen RSA key, 
   expect(countPebbleLines(pebble, 'Issued certificate')).toBe(3);
 });
 
-external("orders from Lockstep's own ACME server through a CNAME, and revokes there", async () => {
+test("orders from Lockstep's own ACME server through a CNAME, and revokes there", async ({ skip }) => {
+ skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
   using bind = await startBind({
     'example.com': ['_acme-challenge.shop CNAME shop.example.net.'],
     'example.net': [],
@@ -98,7 +99,8 @@ external("orders from Lockstep's own ACME server through a CNAME, and revokes th
   await expect.poll(() => bind.listTxtValues('shop.example.net')).toEqual([]);
 });
 
-test.skipIf(!hasRoute53 || !hasPebble)('orders a name and its wildcard through Route 53', async () => {
+test('orders a name and its wildcard through Route 53', async ({ skip }) => {
+ skip(!hasRoute53 || !hasPebble, 'moto or Pebble is not installed');
   await using zone = await startRoute53('example.com');
   using pebble = await startPebble({ dnsServer: zone.dnsServer });
   const { client: root } = await startNode();
@@ -116,7 +118,8 @@ test.skipIf(!hasRoute53 || !hasPebble)('orders a name and its wildcard through R
   await expect.poll(() => zone.listTxtValues(challengeName)).toEqual([]);
 });
 
-external('keeps the certificate while the CA is down, and reports the overdue renewal', async () => {
+test('keeps the certificate while the CA is down, and reports the overdue renewal', async ({ skip }) => {
+ skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
   using bind = await startBind({ 'example.com': [] });
   using pebble = await startPebble({ dnsServer: bind.server });
   const node = await startNode();
@@ -136,7 +139,8 @@ external('keeps the certificate while the CA is down, and reports the overdue re
   expect(out).toMatch(/public\/certificates\/shop\/web has been due since .*ECONNREFUSED/s);
 });
 
-external("a tenant's directory and zone reach only the addresses that it may use", async () => {
+test("a tenant's directory and zone reach only the addresses that it may use", async ({ skip }) => {
+ skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
   using bind = await startBind({ 'example.com': [] });
   using pebble = await startPebble({ dnsServer: bind.server });
   const node = await startNode();

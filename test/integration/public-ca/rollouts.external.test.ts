@@ -25,9 +25,10 @@ async function startHost(root: TestClient, name: string) {
   return { ask: () => send(), fail: () => send({ trial: state.trial, result: 'failed', error: 'nginx failed' }) };
 }
 
-test.skipIf(!hasBind || !hasPebble)(
+test(
   'a renewal needs a trial, but the replacement of a stolen key does not',
-  async () => {
+  async ({ skip }) => {
+ skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
     using bind = await startBind({ 'example.com': [] });
     using pebble = await startPebble({ dnsServer: bind.server });
     const node = await startTestNode();

@@ -148,6 +148,7 @@ describe('the set of recordings', () => {
   const protoPackages: { readonly [kind: string]: string } = {
     sys: 'system',
     event: 'webhook',
+    'public-ca': 'publicca',
     'auth/oidc': 'jwt',
     'auth/spiffe': 'spiffeauth',
   };

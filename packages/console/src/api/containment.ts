@@ -71,7 +71,7 @@ export async function readWholeStatus(request: Requester, principal: string): Pr
   return status;
 }
 
-/** Rotates the static accounts and certificate keys that a containment lists. Returns a sentence with the outcome for each. */
+/** Rotates the static accounts and certificate keys that a containment lists. Returns the outcome of each. */
 export async function rotateAccounts(request: Requester, principal: string): Promise<readonly string[]> {
   const { replace } = await readWholeStatus(request, principal);
   const outcomes: string[] = [];

@@ -58,7 +58,7 @@ async function sendOrder({ certificate, role, account, client, latest }: StepCon
   try {
     return await send(latest.renewalId);
   } catch (error) {
-    // CAs refuse `replaces` (RFC 9773, section 5) as alreadyReplaced, conflict or malformed, for example after a lost order.
+    // CAs refuse `replaces` (RFC 9773, section 5) as alreadyReplaced, conflict or malformed.
     if (error instanceof AcmeError && error.isFinal) return await send();
     throw error;
   }

@@ -33,7 +33,8 @@ function admitRead(
   const principal = { ...permissions, token, expects: [] };
   const { engine, capability, fields } = admitNestedRequest(runtime, { request, resolution }, call, principal);
   // The handler of another engine could create a lease, or depend on the caller.
-  const isDefinitionOrSecret = request.path.startsWith(getServicePath('')) || ['kv', 'kv-v1'].includes(engine.kind);
+  const isSecret = (engine.inventory?.secrets ?? engine.inventory?.versions) !== undefined;
+  const isDefinitionOrSecret = isSecret || request.path.startsWith(getServicePath(''));
   if (resolution.kind !== 'route' || resolution.route.revalidate === undefined || !isDefinitionOrSecret)
     throw new LockstepError('unavailable', `the mount of ${request.path} has changed; try again`);
   // The entity may have received an access grant since the login was checked.

@@ -123,6 +123,8 @@ describe('an order', () => {
     expect([ca.listSerials().length, dns.values.size]).toEqual([0, 0]);
     expect((await readStatus())['last_error']).toContain('does not allow the name *.shop.example.com');
     await write('roles/shop', { allow_wildcards: true });
+    // An unchanged declaration must not postpone the step.
+    await write('certificates/shop/web', { names: shopNames });
     await run(minuteMs);
     expect(await readStatus()).toMatchObject({ state: 'valid', last_error: '' });
   });
@@ -321,7 +323,10 @@ describe('the rate of orders', () => {
   test('falls while validations fail, and `renew` ends the pause', async () => {
     const { ca, dns, write, read, readStatus, run } = await createIssuedMount();
     const before = await read('keys/shop/web');
-    ca.intercept = (resource) => void (resource === 'challenge' && dns.values.clear());
+    ca.intercept = (resource) => {
+ if (resource === 'challenge') dns.values.clear();
+ return undefined;
+};
     await write('renew/shop/web');
     await run(hourMs);
     expect(ca.orders).toHaveLength(1 + 5);
