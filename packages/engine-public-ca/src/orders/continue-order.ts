@@ -26,9 +26,8 @@ export async function continueOrder(context: StepContext, order: Order): Promise
   const step = remote.status === 'pending' ? await advanceAuthorizations(context, order) : undefined;
   if (step !== undefined) return step;
   const waitingFor = remote.status === 'pending' ? 'the CA to validate the names' : waitingForIssuance;
-  if (response.retryAfterMs === undefined) return retry(context, { waitingFor, lastError: '' });
-  const nextStepMs = Math.min(response.retryAfterMs, call.now + stepRetryMsMax);
-  return proceed(context, { waitingFor, lastError: '', nextStepMs });
+  const nextStepMs = Math.min(response.retryAfterMs ?? 0, call.now + stepRetryMsMax);
+  return retry(context, { waitingFor, lastError: '', nextStepMs });
 }
 
 /** Returns a refusal that ends the order. Any other error leaves the order for the next step. */

@@ -202,6 +202,14 @@ describe('a hostile CA', () => {
     expect(ca.listSerials()).toHaveLength(2);
   });
 
+  test.each([200, 503])('cannot cause constant polling with a short Retry-After and the status %i', async (status) => {
+    const { ca, run } = await createMount();
+    const respond = () => Response.json({ status: 'processing' }, { status, headers: { 'retry-after': '2' } });
+    ca.intercept = (resource) => (resource === 'order' ? respond() : undefined);
+    await run(hourMs);
+    expect(count(ca, 'order')).toBeLessThan(25);
+  });
+
   test('gets no value for a name that was not ordered', async () => {
     const { ca, dns, readStatus, run } = await createMount();
     const challenges = [{ type: 'dns-01', url: 'https://127.0.0.1:3/challenge/0/0', token: 'a', status: 'pending' }];
@@ -324,9 +332,9 @@ describe('the rate of orders', () => {
     const { ca, dns, write, read, readStatus, run } = await createIssuedMount();
     const before = await read('keys/shop/web');
     ca.intercept = (resource) => {
- if (resource === 'challenge') dns.values.clear();
- return undefined;
-};
+      if (resource === 'challenge') dns.values.clear();
+      return undefined;
+    };
     await write('renew/shop/web');
     await run(hourMs);
     expect(ca.orders).toHaveLength(1 + 5);

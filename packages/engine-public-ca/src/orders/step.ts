@@ -41,10 +41,11 @@ export function proceed(
   return { facts: [...others, { type: 'certificateWritten', ...next }], reply: {} };
 }
 
-/** Repeats the step later, with a delay that grows while nothing changes. */
+/** Repeats the step later, with a delay that grows while nothing changes. A time in `changes` can only lengthen it. */
 export function retry(subject: Subject, changes: Partial<Certificate>, ...others: readonly PubliccaFact[]): Step {
   const { retries } = subject.certificate;
-  const nextStepMs = subject.call.now + computeBackoffMs(retries, stepRetryMsInitial, stepRetryMsMax);
+  const backoffMs = computeBackoffMs(retries, stepRetryMsInitial, stepRetryMsMax);
+  const nextStepMs = Math.max(subject.call.now + backoffMs, changes.nextStepMs ?? 0);
   return proceed(subject, { ...changes, nextStepMs, retries: retries + 1 }, ...others);
 }
 

@@ -54,7 +54,7 @@ async function chooseStep(context: StepContext): Promise<Step> {
   if (order !== undefined && (!matchesDeclaration(order, certificate) || order.accountUrl !== account.url))
     return abandonOrder(context, '');
   if (history.retryAfterMs > call.now)
-    return proceed(context, { waitingFor: 'the time that the CA has asked for', nextStepMs: history.retryAfterMs });
+    return retry(context, { waitingFor: 'the time that the CA has asked for', nextStepMs: history.retryAfterMs });
   if (order !== undefined) return await continueOrder(context, order);
   if (account.url === '' || account.email !== account.registeredEmail) return await updateAccount(context);
   return await startOrder(context);
