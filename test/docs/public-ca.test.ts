@@ -20,7 +20,7 @@ const waitFor = (field: string, value: string): string =>
   `until [ "$(lockstep read --field=${field} public/certificates/shop/web)" = '${value}' ]; do sleep 1; done`;
 
 test('every command of docs/engines/public-ca.md does what the page says', async ({ skip }) => {
- skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
+  skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
   using bind = await startBind({ 'example.com': [] });
   using staging = await startPebble({ dnsServer: bind.server });
   using production = await startPebble({ dnsServer: bind.server });
@@ -31,7 +31,10 @@ test('every command of docs/engines/public-ca.md does what the page says', async
     .replaceAll('https://acme-v02.api.letsencrypt.org/directory', toFields(production))
     .replaceAll('server: ns1.example.com', `server: ${bind.server}\n    check_servers: ['${bind.server}']`)
     .replace(/^lockstep read public\/certificates/m, (line) => `${waitFor('state', 'valid')}\n${line}`)
-    .replaceAll(/^lockstep read --field=(\w+) public\/certificates.*# prints: (.*)$/gm, (line, field, value) => `${waitFor(field, value)}\n${line}`)
+    .replaceAll(
+      /^lockstep read --field=(\w+) public\/certificates.*# prints: (.*)$/gm,
+      (line, field, value) => `${waitFor(field, value)}\n${line}`,
+    )
     .replaceAll(/^lockstep (apply -f (certificate|web)|write -f|read public)/gm, 'LOCKSTEP_TOKEN=$TEAM_TOKEN $&');
   const blocks = listBlocks(page);
   await prepareNamespace(node.client);

@@ -136,7 +136,13 @@ function writeCertificate(call: Call, fields: FieldValues<typeof certificateFiel
   const stored = before ?? certificateCodec.initial;
   const isSame = hasSameNames(names, stored.names) && keyType === stored.keyType;
   // The stored time of the next step would replace an earlier timer, which a change of the role may have set.
-  const certificate = { ...(isSame ? stored : wakeForNewVersion(call, stored)), name, names, keyType, nextStepMs: call.now };
+  const certificate = {
+    ...(isSame ? stored : wakeForNewVersion(call, stored)),
+    name,
+    names,
+    keyType,
+    nextStepMs: call.now,
+  };
   return { facts: [{ type: 'certificateWritten', ...certificate }], reply: {} };
 }
 

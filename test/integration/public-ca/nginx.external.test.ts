@@ -44,8 +44,8 @@ async function startWebHost(resources: AsyncDisposableStack, node: TestNode, nam
   await waitForService(machine, 'shop-web', isReady);
   const nginx = spawn('nginx', ['-p', machine.folder, '-c', 'nginx.conf', '-e', 'error.log'], { stdio: 'inherit' });
   resources.defer(async () => {
- if (nginx.kill()) await once(nginx, 'exit');
-});
+    if (nginx.kill()) await once(nginx, 'exit');
+  });
   return port;
 }
 
@@ -60,48 +60,46 @@ async function shakeHands(port: number, ca: string): Promise<string> {
   }
 }
 
-test(
-  'nginx on three hosts serves a wildcard certificate through five renewals and a theft',
-  { timeout: 500_000 },
-  async ({ skip }) => {
- skip(!hasBind || !hasPebble || !hasNginx, 'BIND, Pebble or nginx is not installed');
-    await using resources = new AsyncDisposableStack();
-    const bind = resources.use(await startBind({ 'example.com': [] }));
-    const profiles = { default: { description: '', validityPeriod: lifetimeSeconds } };
-    const pebble = resources.use(await startPebble({ dnsServer: bind.server, config: { profiles } }));
-    const node = resources.adopt(await startTestNode({ hasTls: true }), (one) => one.close());
-    const root = node.client;
-    await prepareNamespace(root);
-    await enablePublicCa(root, toAccount(pebble), toZone(bind));
-    const rules = rule('public/certificates/shop/*', 'create update read') + rule('public/keys/shop/*', 'read');
-    const team = await createTeam(root, 'shop', manageServices + rules);
-    await team.write('public/certificates/shop/web', { names: shopNames });
-    await declareService(node, 'shop-web', { files: { 'tls.pem': { from: 'public/keys/shop/web', format: 'pem' } } });
-    const ports = await Promise.all(['web-1', 'web-2', 'web-3'].map((name) => startWebHost(resources, node, name)));
-    for (const port of ports) await waitUntil(() => shakeHands(port, pebble.rootCertificate).catch(() => false));
+test('nginx on three hosts serves a wildcard certificate through five renewals and a theft', {
+  timeout: 500_000,
+}, async ({ skip }) => {
+  skip(!hasBind || !hasPebble || !hasNginx, 'BIND, Pebble or nginx is not installed');
+  await using resources = new AsyncDisposableStack();
+  const bind = resources.use(await startBind({ 'example.com': [] }));
+  const profiles = { default: { description: '', validityPeriod: lifetimeSeconds } };
+  const pebble = resources.use(await startPebble({ dnsServer: bind.server, config: { profiles } }));
+  const node = resources.adopt(await startTestNode({ hasTls: true }), (one) => one.close());
+  const root = node.client;
+  await prepareNamespace(root);
+  await enablePublicCa(root, toAccount(pebble), toZone(bind));
+  const rules = rule('public/certificates/shop/*', 'create update read') + rule('public/keys/shop/*', 'read');
+  const team = await createTeam(root, 'shop', manageServices + rules);
+  await team.write('public/certificates/shop/web', { names: shopNames });
+  await declareService(node, 'shop-web', { files: { 'tls.pem': { from: 'public/keys/shop/web', format: 'pem' } } });
+  const ports = await Promise.all(['web-1', 'web-2', 'web-3'].map((name) => startWebHost(resources, node, name)));
+  for (const port of ports) await waitUntil(() => shakeHands(port, pebble.rootCertificate).catch(() => false));
 
-    const failures: unknown[] = [];
-    const serials = ports.map(() => new Set<string>());
-    const stop = new AbortController();
-    resources.defer(() => stop.abort());
-    const clients = ports.map(async (port, index) => {
-      for (; !stop.signal.aborted; await pause(50))
-        await shakeHands(port, pebble.rootCertificate).then(
-          (serial) => serials[index]?.add(serial),
-          (error: unknown) => failures.push(error),
-        );
-    });
-    for (let count = 2; count <= 6; count++) await waitUntil(() => serials.every(({ size }) => size >= count));
-    expect(countPebbleLines(pebble, 'Added order')).toBe(6);
+  const failures: unknown[] = [];
+  const serials = ports.map(() => new Set<string>());
+  const stop = new AbortController();
+  resources.defer(() => stop.abort());
+  const clients = ports.map(async (port, index) => {
+    for (; !stop.signal.aborted; await pause(50))
+      await shakeHands(port, pebble.rootCertificate).then(
+        (serial) => serials[index]?.add(serial),
+        (error: unknown) => failures.push(error),
+      );
+  });
+  for (let count = 2; count <= 6; count++) await waitUntil(() => serials.every(({ size }) => size >= count));
+  expect(countPebbleLines(pebble, 'Added order')).toBe(6);
 
-    const stolen = await waitForCertificate(team, ({ version }) => version === 6);
-    const { out } = await runLockstep(node, 'contain --yes --rotate web-1');
-    expect(out).toContain('Requested a new key for public/keys/shop/web');
-    await waitUntil(() => serials.slice(1).every(({ size }) => size === 7));
-    await expect.poll(() => readPebbleStatus(pebble, stolen.serial_number)).toBe('Revoked');
-    stop.abort();
-    await Promise.all(clients);
-    expect([failures, serials[0]?.size]).toEqual([[], 6]);
-    await expect.poll(() => bind.listTxtValues(challengeName)).toEqual([]);
-  },
-);
+  const stolen = await waitForCertificate(team, ({ version }) => version === 6);
+  const { out } = await runLockstep(node, 'contain --yes --rotate web-1');
+  expect(out).toContain('Requested a new key for public/keys/shop/web');
+  await waitUntil(() => serials.slice(1).every(({ size }) => size === 7));
+  await expect.poll(() => readPebbleStatus(pebble, stolen.serial_number)).toBe('Revoked');
+  stop.abort();
+  await Promise.all(clients);
+  expect([failures, serials[0]?.size]).toEqual([[], 6]);
+  await expect.poll(() => bind.listTxtValues(challengeName)).toEqual([]);
+});

@@ -27,8 +27,10 @@ async function startNode(): Promise<TestNode> {
   return node;
 }
 
-test('orders with a binding and rejected nonces, replaces a stolen RSA key, and follows a revocation', async ({ skip }) => {
- skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
+test('orders with a binding and rejected nonces, replaces a stolen RSA key, and follows a revocation', async ({
+  skip,
+}) => {
+  skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
   using bind = await startBind({ 'example.com': [] });
   const eab = { eab_key_id: 'shop', eab_hmac_key: Buffer.alloc(32, 'a').toString('base64url') };
   using pebble = await startPebble({
@@ -69,7 +71,7 @@ test('orders with a binding and rejected nonces, replaces a stolen RSA key, and 
 });
 
 test("orders from Lockstep's own ACME server through a CNAME, and revokes there", async ({ skip }) => {
- skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
+  skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
   using bind = await startBind({
     'example.com': ['_acme-challenge.shop CNAME shop.example.net.'],
     'example.net': [],
@@ -100,7 +102,7 @@ test("orders from Lockstep's own ACME server through a CNAME, and revokes there"
 });
 
 test('orders a name and its wildcard through Route 53', async ({ skip }) => {
- skip(!hasRoute53 || !hasPebble, 'moto or Pebble is not installed');
+  skip(!hasRoute53 || !hasPebble, 'moto or Pebble is not installed');
   await using zone = await startRoute53('example.com');
   using pebble = await startPebble({ dnsServer: zone.dnsServer });
   const { client: root } = await startNode();
@@ -119,7 +121,7 @@ test('orders a name and its wildcard through Route 53', async ({ skip }) => {
 });
 
 test('keeps the certificate while the CA is down, and reports the overdue renewal', async ({ skip }) => {
- skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
+  skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
   using bind = await startBind({ 'example.com': [] });
   using pebble = await startPebble({ dnsServer: bind.server });
   const node = await startNode();
@@ -140,7 +142,7 @@ test('keeps the certificate while the CA is down, and reports the overdue renewa
 });
 
 test("a tenant's directory and zone reach only the addresses that it may use", async ({ skip }) => {
- skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
+  skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
   using bind = await startBind({ 'example.com': [] });
   using pebble = await startPebble({ dnsServer: bind.server });
   const node = await startNode();
@@ -162,4 +164,18 @@ test("a tenant's directory and zone reach only the addresses that it may use", a
   await waitForDenial(bind.server);
   await allow(caAddress, bind.server);
   await waitForCertificate(tenant, ({ state }) => state === 'valid');
+
+  // This directory is allowed, but names URLs at a forbidden address.
+  await root.write('sys/mounts/pki', { type: 'pki' });
+  await root.write('pki/root/generate/internal', { common_name: 'Root', key_type: 'ec' });
+  await root.write('pki/config/cluster', { path: 'https://127.0.0.1:1/v1/pki' });
+  await root.write('pki/config/acme', { enabled: true });
+  await tenant.write('public/accounts/other', {
+    directory_url: `${node.http}/v1/pki/acme/directory`,
+    ca_certificate: readFileSync(node.caFile, 'utf8'),
+    agree_to_terms: true,
+  });
+  await allow(new URL(node.http).host);
+  await tenant.write('public/roles/shop', { account: 'other' });
+  await waitForDenial('127.0.0.1:1;');
 });

@@ -25,37 +25,34 @@ async function startHost(root: TestClient, name: string) {
   return { ask: () => send(), fail: () => send({ trial: state.trial, result: 'failed', error: 'nginx failed' }) };
 }
 
-test(
-  'a renewal needs a trial, but the replacement of a stolen key does not',
-  async ({ skip }) => {
- skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
-    using bind = await startBind({ 'example.com': [] });
-    using pebble = await startPebble({ dnsServer: bind.server });
-    const node = await startTestNode();
-    onTestFinished(() => node.close());
-    const root = node.client;
-    await prepareNamespace(root);
-    await enablePublicCa(root, toAccount(pebble), toZone(bind));
-    const team = await createTeam(root, 'shop', manageServices + rule('public/keys/shop/*', 'read'));
-    const declare = (from: string): Promise<unknown> =>
-      team.write(servicePath, { owner: 'shop', runs_on: { hosts: 'web' }, files: { tls: { from, format: 'pem' } } });
-    await expect(declare('public/keys/bank/web')).rejects.toThrow('public/keys/bank/web');
-    await expect(declare('public/certificates/shop/web')).rejects.toThrow('public/keys/ROLE/NAME');
-    await declare('public/keys/shop/web');
-    expect(JSON.stringify(await readCheck(team, 'shop-web'))).toContain('the certificate is not declared');
-    const a = await startHost(root, 'a');
-    const b = await startHost(root, 'b');
-    const request = async (path: string, version: number, body = {}): Promise<void> => {
-      await root.write(`public/${path}/shop/web`, body);
-      node.advance(20_000);
-      await waitForCertificate(root, (status) => status.version === version);
-    };
-    expect([await a.ask(), await b.ask()]).toEqual(['run 0', 'run 0']);
-    await request('certificates', 1, { names: shopNames });
-    expect([await a.ask(), await b.ask()]).toEqual(['run 1', 'run 1']);
-    await request('renew', 2);
-    expect([await a.ask(), await b.ask(), await a.fail(), await b.ask()]).toEqual(['try 2', 'run 1', 'run 1', 'run 1']);
-    await request('rotate', 3);
-    expect([await a.ask(), await b.ask()]).toEqual(['run 3', 'run 3']);
-  },
-);
+test('a renewal needs a trial, but the replacement of a stolen key does not', async ({ skip }) => {
+  skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
+  using bind = await startBind({ 'example.com': [] });
+  using pebble = await startPebble({ dnsServer: bind.server });
+  const node = await startTestNode();
+  onTestFinished(() => node.close());
+  const root = node.client;
+  await prepareNamespace(root);
+  await enablePublicCa(root, toAccount(pebble), toZone(bind));
+  const team = await createTeam(root, 'shop', manageServices + rule('public/keys/shop/*', 'read'));
+  const declare = (from: string): Promise<unknown> =>
+    team.write(servicePath, { owner: 'shop', runs_on: { hosts: 'web' }, files: { tls: { from, format: 'pem' } } });
+  await expect(declare('public/keys/bank/web')).rejects.toThrow('public/keys/bank/web');
+  await expect(declare('public/certificates/shop/web')).rejects.toThrow('public/keys/ROLE/NAME');
+  await declare('public/keys/shop/web');
+  expect(JSON.stringify(await readCheck(team, 'shop-web'))).toContain('the certificate is not declared');
+  const a = await startHost(root, 'a');
+  const b = await startHost(root, 'b');
+  const request = async (path: string, version: number, body = {}): Promise<void> => {
+    await root.write(`public/${path}/shop/web`, body);
+    node.advance(20_000);
+    await waitForCertificate(root, (status) => status.version === version);
+  };
+  expect([await a.ask(), await b.ask()]).toEqual(['run 0', 'run 0']);
+  await request('certificates', 1, { names: shopNames });
+  expect([await a.ask(), await b.ask()]).toEqual(['run 1', 'run 1']);
+  await request('renew', 2);
+  expect([await a.ask(), await b.ask(), await a.fail(), await b.ask()]).toEqual(['try 2', 'run 1', 'run 1', 'run 1']);
+  await request('rotate', 3);
+  expect([await a.ask(), await b.ask()]).toEqual(['run 3', 'run 3']);
+});
