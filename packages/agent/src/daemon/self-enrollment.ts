@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { JsonObject, Outcome } from '@lockstep/client/client';
+import type { JsonObject, Outcome, RequestOptions } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import { requireText } from '@lockstep/client/rotation/responses';
 import { Secret } from '@lockstep/contract/secret';
@@ -61,7 +61,7 @@ export class SelfEnrollment {
   }
 
   /** Implements `SessionOptions.wrapLogin`. */
-  readonly wrapLogin = async (logIn: () => Promise<Outcome>): Promise<Outcome> => {
+  readonly wrapLogin = async (logIn: () => Promise<Outcome>, options: RequestOptions): Promise<Outcome> => {
     const tryLogIn = async (): Promise<Outcome> => {
       const outcome = await logIn();
       this.#hasWorked ||= outcome.kind === 'applied';
@@ -71,7 +71,7 @@ export class SelfEnrollment {
       const outcome = await tryLogIn();
       if (!this.#needsEnrollment(outcome)) return outcome;
     }
-    const enrolled = await this.#enroll();
+    const enrolled = await this.#enroll(options);
     return enrolled.kind === 'applied' ? await tryLogIn() : enrolled;
   };
 
@@ -81,9 +81,9 @@ export class SelfEnrollment {
     return outcome.code === 'invalid-input' || (outcome.code === 'denied' && this.#hasWorked);
   }
 
-  async #enroll(): Promise<Outcome> {
+  async #enroll(options: RequestOptions): Promise<Outcome> {
     const { group, proof, onEnrolled } = this.#options;
-    const outcome = await this.#send({ login: await buildLoginFields(proof) });
+    const outcome = await this.#send({ login: await buildLoginFields(proof) }, options);
     if (outcome.kind !== 'applied')
       return { ...outcome, message: `cannot enroll in the host group "${group}": ${outcome.message}` };
     const { data } = outcome;
@@ -97,11 +97,11 @@ export class SelfEnrollment {
     return outcome;
   }
 
-  async #send(body: JsonObject): Promise<Outcome> {
+  async #send(body: JsonObject, options: RequestOptions): Promise<Outcome> {
     const { client, connection } = this.#context;
     const { group, proof } = this.#options;
     // A repeated enrollment replaces the one whose response was lost.
-    const request = ['write', getEnrollmentPath(group), body, { idempotencyKeys: 'none' }] as const;
+    const request = ['write', getEnrollmentPath(group), body, { ...options, idempotencyKeys: 'none' }] as const;
     if (!('certificate' in proof)) return await client.request(...request);
     const own = openHttpClient({ ...connection, certPem: await proof.certificate(), keyPem: await proof.key() });
     return await own.request(...request).finally(own.close);

@@ -28,8 +28,11 @@ export interface SessionOptions extends BackgroundOptions, Pick<LoginConfig, 'on
   readonly firstLogin?: AppliedOutcome | undefined;
   /** The next step after a refused login, if the caller knows the likely cause. */
   readonly refusalHint?: string | undefined;
-  /** Runs in place of each login, for a caller that can replace the credentials which `logIn` reads. */
-  readonly wrapLogin?: ((logIn: () => Promise<Outcome>) => Promise<Outcome>) | undefined;
+  /**
+   * Runs in place of each login, for a caller that can replace the credentials which `logIn` reads.
+   * With `options`, its own requests wait at a busy node as the login does.
+   */
+  readonly wrapLogin?: ((logIn: () => Promise<Outcome>, options: RequestOptions) => Promise<Outcome>) | undefined;
   /** Makes a login wait at a busy node. See `RequestOptions.mayQueue`. */
   readonly mayQueue?: boolean | undefined;
 }
@@ -72,7 +75,7 @@ export function openSession(client: Client, options: SessionOptions): Session {
       savedToken = undefined;
       if (outcome.kind === 'applied') return outcome;
     }
-    return await (options.wrapLogin?.(sendCredentials) ?? sendCredentials());
+    return await (options.wrapLogin?.(sendCredentials, loginOptions) ?? sendCredentials());
   };
   const sendCredentials = async (): Promise<Outcome> => {
     // The credentials are read only now, because a used secret ID may have been deleted.

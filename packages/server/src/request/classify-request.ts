@@ -46,7 +46,8 @@ export function classifyRequest(
     if (!(error instanceof LockstepError)) throw error;
   }
   // A fleet's logins come from a thousand addresses. A running host's read of a trust bundle must not wait behind them.
-  const purpose = request.path.endsWith(`${appRoleMount}login`) ? 'host-login' : 'other';
+  const isHostLogin = request.path.endsWith(`${appRoleMount}login`) || request.path.endsWith('/enroll');
+  const purpose = isHostLogin ? 'host-login' : 'other';
   return {
     kind: isPriority ? 'priority' : 'ordinary',
     isProtected: false,
