@@ -6,6 +6,8 @@ import { scanKeys } from '@lockstep/contract/scan-keys';
 import { Secret } from '@lockstep/contract/secret';
 import { createEmptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
+import { storedUseCodec, useCallerCodec } from '@lockstep/server/apply/inventory/facts.generated';
+import { hostUsesPrefix } from '@lockstep/server/apply/inventory/keys';
 import { useLimits } from '@lockstep/server/apply/inventory/limits';
 import { type FlushMembers, readEvidence } from '@lockstep/server/features/access/inventory/uses/evidence';
 import {
@@ -24,6 +26,7 @@ import { toHostFactRecord } from '@lockstep/server/features/api/cleanup/sweep-mo
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import { findScope, readScope, rootScope, type Scope } from '@lockstep/server/request/scope';
 import type { ObservedUse } from '@lockstep/server/request/inventory/observed-use';
+import type { QueuedUse } from '@lockstep/server/request/inventory/use-queue';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import {
   createUseFlush,
@@ -120,6 +123,19 @@ const describeUses = (uses: readonly Use[]): readonly string[] =>
 function observe(name: string, path: string, scope = rootScope): ObservedUse {
   const token = { ...issuedTokenCodec.initial, id: name, displayName: `token-${name}`, namespace: scope.id };
   return { token, scope, target: { path }, capability: 'read', nowMs: node.runtime.estimateNowMs(0), address: '' };
+}
+
+/** Returns a host's read of a built-in path. */
+function createHostUse(host: string, path: string, policies: readonly string[] = []): QueuedUse {
+  const namespace = rootNamespace;
+  const caller = { ...useCallerCodec.initial, id: host, namespace, role: 'hosts-web', entityId: host, policies };
+  const lastMs = Math.floor(node.runtime.estimateNowMs(0)) + node.runtime.time.offsetMs;
+  return {
+    caller,
+    tenant: namespace,
+    use: { ...storedUseCodec.initial, namespace, path, capability: 'read', lastMs },
+    units: 1,
+  };
 }
 
 async function sweepUses(limits = useLimits): Promise<void> {
@@ -431,6 +447,43 @@ test("gives the same answers from a host's record, from keys of their own, and f
   );
   await record([{ target: { path: 'sys/mounts' } }]);
   await expectSameAnswers(5);
+});
+
+test('sweeps the record of a host with many uses and long policy names', async () => {
+  const policies = Array.from({ length: 100 }, (_, at) => String(at).padEnd(100, 'x'));
+  const kept = Array.from({ length: 200 }, (_, at) => createHostUse('wide', `sys/${at}`, policies));
+  const detached = createHostUse('wide', 'gone', policies);
+  await storeUseBatch(node.runtime, [...kept, { ...detached, use: { ...detached.use, mount: 'gone' } }], useLimits);
+  await sweepUses();
+  expect(await toArray(iterateDetachedUses(node.runtime, detached.caller))).toMatchObject([{ path: '' }]);
+  expect(await toArray(iterateUsesOfCaller(node.runtime, detached.caller))).toHaveLength(kept.length);
+});
+
+test('rewrites the records of only a few hosts in one log entry, because each can be large', async () => {
+  const hosts = Array.from({ length: 100 }, (_, at) => `fleet-${at}`);
+  for (const host of hosts) node.runtime.uses.queue.add(createHostUse(host, 'sys/rotated'));
+  await flush();
+  const state = getUsesState(node.runtime);
+  const byEntry = Map.groupBy(hosts, (host) => state.version(hostUsesPrefix(rootNamespace) + host));
+  expect(byEntry.has(0)).toBe(false);
+  expect(Math.max(...[...byEntry.values()].map(({ length }) => length))).toBeLessThanOrEqual(20);
+});
+
+test('does not read the record of every host again for each change of an impact report', async () => {
+  await write('sys/mounts/pruned', { type: 'kv' });
+  const paths = Array.from({ length: 30 }, (_, at) => `pruned/${at}`);
+  for (const path of paths) await write(path, { data: { a: 1 } });
+  const changes = paths.map((path) => ({ operation: 'delete', path }));
+  const countReads = async (): Promise<number> => {
+    await flush();
+    const before = node.state.operations.get;
+    await write('sys/access/impact', { changes });
+    return node.state.operations.get - before;
+  };
+  const withoutHosts = await countReads();
+  const hosts = Array.from({ length: 100 }, (_, at) => `idle-${at}`);
+  for (const host of hosts) node.runtime.uses.queue.add(createHostUse(host, 'sys/unrelated'));
+  expect((await countReads()) - withoutHosts).toBeLessThan(10 * hosts.length);
 });
 
 test('records a use again after a restore', async () => {

@@ -53,3 +53,19 @@ test('lists the reads of a SPIFFE ID from before the deletion of its entity', as
   const { replace, gaps } = await containPrincipal(root, 'spiffe://example.org/billing');
   expect(listPaths(replace), `the gaps are ${JSON.stringify(gaps)}`).toContain('secret/data/billing');
 });
+
+test("lists the reads of the child of a token without an entity, whose role is named like a service's", async () => {
+  await root.write('sys/namespaces/jobs');
+  const jobs = root.with({ pathPrefix: 'jobs/' });
+  await setUpFleet(jobs);
+  await jobs.write('auth/token/roles/service-batch', { allowed_policies: 'all' });
+  await jobs.write('secret/data/batch', { data: { key: 'stolen' } });
+  // A token in another namespace than its parent's links the parent's entity, and has none of its own.
+  const scheduler = (await enrollAppRole(root, 'scheduler')).with({ pathPrefix: 'jobs/' });
+  const stolen = await scheduler.obtainToken('auth/token/create/service-batch', { policies: ['all'] });
+  const child = await stolen.obtainToken('auth/token/create', {});
+  await child.read('secret/data/batch');
+  const { replace, gaps } = await containPrincipal(jobs, await lookUpSelf(stolen, 'accessor'));
+  expect(await hasValidToken(child)).toBe(false);
+  expect(listPaths(replace), `the gaps are ${JSON.stringify(gaps)}`).toContainEqual(expect.stringContaining('batch'));
+});
