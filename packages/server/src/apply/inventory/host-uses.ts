@@ -20,10 +20,12 @@ import {
  * For a service that runs as a CI job or a pod, the job's subject or the pod's service account takes the host's place.
  */
 export function findHostKey({ namespace, role, entityId, linkedEntities }: UseCaller): string | undefined {
+  // Every host and service has an entity. A containment reads the record of a caller without one by the caller's ID.
+  if (entityId === '') return undefined;
   let hostId: string | undefined;
   if (role.startsWith(hostGroupRolePrefix)) hostId = entityId;
   if (role.startsWith(serviceRolePrefix)) hostId = linkedEntities.findLast((one) => !one.isHandedOver)?.entityId;
-  return hostId === undefined || hostId === '' ? undefined : hostUsesPrefix(namespace) + hostId;
+  return hostId === undefined ? undefined : hostUsesPrefix(namespace) + hostId;
 }
 
 /** Returns the uses in a host's record, or none if the record does not exist. */
