@@ -108,10 +108,11 @@ export class UseSweeper {
     const facts: UsesFact[] = [{ type: 'usesRemoved', keys }];
     // These uses replace at least as many records, so a full share must not refuse them.
     const limits = { ...restrictLimits(this.#limits, runtime.factVersion), shareUnits: Number.MAX_SAFE_INTEGER };
-    const callers = kept.map(({ caller, tenant, use }) => ({
-      caller,
-      tenant,
-      uses: [{ ...use, lastMs: getLastMs(runtime, use), isRewound: false }],
+    // A caller can be much larger than its uses, so the fact names it once.
+    const callers = [...Map.groupBy(kept, ({ caller }) => caller.id).values()].map((items) => ({
+      caller: items[0]?.caller,
+      tenant: items[0]?.tenant ?? '',
+      uses: items.map(({ use }) => ({ ...use, lastMs: getLastMs(runtime, use), isRewound: false })),
     }));
     if (callers.length > 0) facts.push({ type: 'usesRecorded', callers, limits });
     if (gaps.length > 0)
