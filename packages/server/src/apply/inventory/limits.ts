@@ -45,6 +45,8 @@ export const recentUseUnitsMax = 150_000;
 export const queuedUseUnitsMax = 100_000;
 /** Maximum units in one transaction, and keys in one page of a sweep. Applying them takes tens of milliseconds. */
 export const useBatchUnitsMax = 200;
+/** Maximum hosts in one transaction. Apply rewrites the whole record of each, which can have `hostUnits`. */
+export const useBatchHostsMax = 20;
 /** Records of hosts in one page of a sweep. Each can have `hostUnits`, but few do. */
 export const sweptHostsMax = 4;
 /** Maximum number of tenants with unsaved gaps in one thread. The gaps of further tenants concern all namespaces. */

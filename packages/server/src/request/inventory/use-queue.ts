@@ -1,6 +1,7 @@
 import { rootNamespace } from '@lockstep/contract/ids';
 import { createGap, type GapReason, joinGaps } from '../../apply/inventory/coverage.ts';
 import type { Gap, StoredUse, UseCaller } from '../../apply/inventory/facts.generated.ts';
+import { findHostKey } from '../../apply/inventory/host-uses.ts';
 import { queuedUseUnitsMax, unsavedGapTenantsMax, useRepeatWindowMs } from '../../apply/inventory/limits.ts';
 import { combineUses } from '../../apply/inventory/records.ts';
 
@@ -97,15 +98,22 @@ export class UseQueue {
     this.#dropped += dropped;
   }
 
-  /** Removes the oldest uses until they have `unitsMax` units. Successive calls serve the tenants round-robin. */
-  take(unitsMax: number): readonly QueuedUse[] {
+  /**
+   * Removes the oldest uses until they have `unitsMax` units, or belong to `hostsMax` hosts.
+   * Successive calls serve the tenants round-robin.
+   */
+  take(unitsMax: number, hostsMax: number = Infinity): readonly QueuedUse[] {
     const taken: QueuedUse[] = [];
+    const hostKeys = new Set<string>();
     const remainingUnits = this.#units - unitsMax;
+    const isFull = (): boolean => this.#units <= remainingUnits || hostKeys.size >= hostsMax;
     for (const [id, queue] of this.#queues) {
-      if (this.#units <= remainingUnits) break;
+      if (isFull()) break;
       for (const [key, item] of queue.uses) {
-        if (this.#units <= remainingUnits) break;
+        if (isFull()) break;
         taken.push(item);
+        const hostKey = findHostKey(item.caller);
+        if (hostKey !== undefined) hostKeys.add(hostKey);
         queue.uses.delete(key);
         queue.backlog -= 1;
         queue.units -= item.units;

@@ -7,6 +7,7 @@ import { createGap, type GapReason, readCoverage } from '../../../../apply/inven
 import { toUsesFactRecord } from '../../../../apply/inventory/engine.ts';
 import type { Coverage, MemberProgress } from '../../../../apply/inventory/facts.generated.ts';
 import {
+  useBatchHostsMax,
   useBatchUnitsMax,
   useFlushDurationMsMax,
   useFlushIntervalMs,
@@ -165,7 +166,7 @@ export class UseWriter {
     const endAtMs = performance.now() + useFlushDurationMsMax;
     queue.markBacklog();
     while (queue.hasBacklog && !this.#hasFailed && !this.#isClosed && performance.now() < endAtMs) {
-      const batch = queue.take(useBatchUnitsMax);
+      const batch = queue.take(useBatchUnitsMax, useBatchHostsMax);
       this.#hasBatchInFlight = true;
       try {
         const { written, refused } = await storeUseBatch(this.#options.runtime, batch, useLimits);
