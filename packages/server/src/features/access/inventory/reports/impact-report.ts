@@ -19,8 +19,10 @@ import {
   cacheAccess,
   type Caller,
   isContained,
+  isFolder,
   iterateCallers,
   iterateCallerUses,
+  iterateExactPathUses,
   iteratePathUses,
   type Use,
 } from './recorded-uses.ts';
@@ -150,18 +152,31 @@ function isOwnInspection({ runtime, call }: ReportContext, { removed }: Plan, us
 }
 
 /** Yields each use of a path whose object changes, once. */
-async function* iterateAffectedUses(context: ReportContext, { paths }: Plan): AsyncGenerator<Use> {
+async function* iterateAffectedUses(context: ReportContext, plan: Plan): AsyncGenerator<Use> {
   const merged = new Set<string>();
+  for await (const use of searchPlannedPaths(context, plan)) {
+    const id = use.isMerged ? `${use.caller.id} ${use.capability} ${use.scope.path}${use.path}` : '';
+    if (id === '' || !merged.has(id)) yield use;
+    merged.add(id);
+  }
+}
+
+/** Yields the uses of a plan's paths and folders. A merged use is yielded for each of them that it covers. */
+async function* searchPlannedPaths(context: ReportContext, { paths }: Plan): AsyncGenerator<Use> {
+  const exact = new Map<string, { readonly scope: Scope; readonly paths: string[] }>();
   for (const [key, { scope, path }] of paths) {
     await context.pace();
     if (listFolders(key.slice(0, -1)).some((folder) => paths.has(folder))) continue;
-    for (const level of path === '' ? [scope, ...(await listDescendants(context, scope))] : [scope])
-      for await (const use of iteratePathUses(context, level, path)) {
-        const id = use.isMerged ? `${use.caller.id} ${use.capability} ${level.path}${use.path}` : '';
-        if (id === '' || !merged.has(id)) yield use;
-        merged.add(id);
-      }
+    if (isFolder(path)) {
+      for (const level of path === '' ? [scope, ...(await listDescendants(context, scope))] : [scope])
+        yield* iteratePathUses(context, level, path);
+    } else {
+      const group = exact.get(scope.id) ?? { scope, paths: [] };
+      group.paths.push(path);
+      exact.set(scope.id, group);
+    }
   }
+  for (const group of exact.values()) yield* iterateExactPathUses(context, group.scope, group.paths);
 }
 
 /** Yields the callers whose login or permissions depend on something that changes. */

@@ -11,6 +11,8 @@ export const gapsPerReportMax = 100;
 export const dependentsPerWarningMax = 20;
 /** Maximum number of changes that are evaluated together. */
 export const changesPerReportMax = 5_000;
+/** Maximum number of paths whose uses are searched together. Each search reads the record of every host. */
+export const pathsPerSearchMax = 500;
 /** Maximum number of exact paths that replace a wildcard. More would be harder to review than the wildcard. */
 export const pathsPerNarrowedRuleMax = 20;
 /** Maximum number of resolved routes that a report caches. */

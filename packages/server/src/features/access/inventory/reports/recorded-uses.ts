@@ -9,6 +9,7 @@ import type { ReportContext } from './context.ts';
 import { type Access, type Login, readRoles, resolveAccess, resolveLogin, type Subject } from './subjects.ts';
 import type { PermissionSource } from '../../../../request/authorize/authenticate.ts';
 import type { RoleIndex } from '../grants.ts';
+import { pathsPerSearchMax } from './limits.ts';
 
 export interface Caller extends Subject, Login, Pick<UseCaller, 'id' | 'displayName' | 'linkedEntities' | 'login'> {
   readonly record: UseCaller;
@@ -44,11 +45,34 @@ export async function listCallerUses(context: ReportContext, caller: Caller): Pr
 /**
  * Yields the uses of a path, or of all paths below it if it ends in a slash. Includes the merged paths that cover it.
  */
-export async function* iteratePathUses(context: ReportContext, scope: Scope, path: string): AsyncGenerator<Use> {
+export function iteratePathUses(context: ReportContext, scope: Scope, path: string): AsyncGenerator<Use> {
+  const iterate = isFolder(path) ? stored.iterateUsesBelow : stored.iterateUsesOfPath;
+  return resolveCallers(context, iterate(context.runtime, scope, path));
+}
+
+/** Like {@link iteratePathUses}, for paths that are not folders. They share the reads of the hosts' records. */
+export async function* iterateExactPathUses(
+  context: ReportContext,
+  scope: Scope,
+  paths: readonly string[],
+): AsyncGenerator<Use> {
+  for (let at = 0; at < paths.length; at += pathsPerSearchMax) {
+    await context.pace();
+    const searched = paths.slice(at, at + pathsPerSearchMax);
+    yield* resolveCallers(context, stored.iterateUsesOfPaths(context.runtime, scope, searched));
+  }
+}
+
+/** Reports whether a path stands for all paths below it. */
+export function isFolder(path: string): boolean {
+  return path === '' || path.endsWith('/');
+}
+
+/** Yields the uses that lie in the report's period, with their callers. */
+async function* resolveCallers(context: ReportContext, uses: AsyncIterable<stored.Use>): AsyncGenerator<Use> {
   const { runtime } = context;
-  const iterate = path === '' || path.endsWith('/') ? stored.iterateUsesBelow : stored.iterateUsesOfPath;
   const callers = new WeakMap<UseCaller, Caller>();
-  for await (const use of iterate(runtime, scope, path)) {
+  for await (const use of uses) {
     await context.pace();
     const home = findScope(runtime, NamespaceId(use.caller.namespace));
     if (home === undefined || !isInPeriod(context, use.lastMs)) continue;

@@ -102,6 +102,9 @@ export async function* iterateUsesOfPaths(
   }
 }
 
+/** Number of paths above which a search of a record's bytes takes longer than its decoding. */
+const searchedPathsMax = 50;
+
 /** Yields the uses in the records of a namespace's hosts that have one of the stored paths, in any mount. */
 async function* iterateHostUsesOfPaths(
   runtime: Runtime,
@@ -114,7 +117,7 @@ async function* iterateHostUsesOfPaths(
   for await (const key of scanKeys(state, hostUsesPrefix(scope.id))) {
     // Most hosts have used none of the paths, and a search of the bytes is much faster than their decoding.
     const bytes = Buffer.from(state.get(key) ?? []);
-    if (encodedPaths.some((path) => bytes.includes(path)))
+    if (paths.size > searchedPathsMax || encodedPaths.some((path) => bytes.includes(path)))
       yield* readHostUses(state, key).filter(({ use }) => paths.has(use.path));
   }
 }
