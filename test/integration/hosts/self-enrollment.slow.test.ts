@@ -281,6 +281,16 @@ describe('a machine stays out', () => {
     await admin.write('sys/hosts/groups/web/invite', { name: 'web' });
   });
 
+  test('although another group invites, removes and allows its name', async () => {
+    await enroll(admin, 'web', proof('i-1'));
+    await admin.write('sys/hosts/groups/web/remove', { name: 'i-1' });
+    const other = await createUser(allow('sys/hosts/groups/db/*'));
+    for (const action of ['invite', 'remove', 'allow'])
+      await other.write(`sys/hosts/groups/db/${action}`, { name: 'i-1' });
+    expect(await getError('db', proof('i-1', 'db'))).toContain('lockstep host allow --group web i-1');
+    expect(await admin.read('sys/hosts/barred?list=true', 'data.key_info')).toEqual({ 'i-1': { group: 'web' } });
+  });
+
   test.each(['host', 'secret ID'])('while its %s is contained', async (kind) => {
     await enroll(admin, 'web', proof('i-1'));
     const accessors = await admin.send('LIST', 'auth/approle/role/hosts-web/secret-id');
@@ -293,9 +303,12 @@ describe('a machine stays out', () => {
     await (await enroll(admin, 'web', proof('i-1'))).report();
   });
 
-  test('while its entity is disabled', async () => {
+  test('while its entity is disabled, even if the AppRole mount is replaced', async () => {
     await enroll(admin, 'web', proof('i-1'));
     await admin.write('identity/entity/name/host-i-1', { disabled: true });
+    expect(await getError('web', proof('i-1'))).toContain('is disabled');
+    await admin.send('DELETE', 'sys/auth/approle');
+    await expect.poll(() => admin.status('POST', 'sys/auth/approle', { body: { type: 'approle' } })).toBe(204);
     expect(await getError('web', proof('i-1'))).toContain('is disabled');
   });
 });

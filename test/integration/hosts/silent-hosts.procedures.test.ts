@@ -70,6 +70,49 @@ test('removes silent hosts with their records and bundle reports, and spares tho
   await (await addHost(node, 'gone')).report();
 });
 
+test('keeps a machine out that is contained after its removals for silence', async () => {
+  const node = await startFleet();
+  const root = node.client;
+  const running = await addHost(node, 'running');
+  await addHost(node, 'once');
+  for (let count = 0; count < 2; count++) {
+    await addHost(node, 'twice');
+    await passMinutes(node, 17, [running]);
+    expect(await listHostNames(root)).toEqual(['running']);
+  }
+  for (const name of ['once', 'twice']) {
+    const { id } = (await containPrincipal(root, `host:${name}`)).containment;
+    await expect(addHost(node, name)).rejects.toThrow(`lockstep contain release ${id}`);
+    await root.write('sys/containment/release', { principal: id });
+    await addHost(node, name);
+  }
+});
+
+test('spares a disabled host whose secret ID was also revoked', async () => {
+  const node = await startFleet();
+  const root = node.client;
+  await addHost(node, 'disabled');
+  await root.write('identity/entity/name/host-disabled', { disabled: true });
+  const role = 'auth/approle/role/hosts-web';
+  const [accessor] = await root.read<readonly string[]>(`${role}/secret-id?list=true`, 'data.keys');
+  await root.write(`${role}/secret-id-accessor/destroy`, { secret_id_accessor: accessor });
+  await passMinutes(node, 17, [await addHost(node, 'running')]);
+  await expect(addHost(node, 'disabled')).rejects.toThrow('is disabled');
+});
+
+test('gives a machine no further enrollments by removing it', async () => {
+  const node = await startFleet();
+  const running = await addHost(node, 'running');
+  const countEnrollments = async (): Promise<number> => {
+    let count = 0;
+    while ((await tryEnroll(node.client, 'web', { jwt: platform.sign('eager') })).status === 200) count++;
+    return count;
+  };
+  expect(await countEnrollments()).toBe(10);
+  await passMinutes(node, 17, [running]);
+  expect(await countEnrollments()).toBe(1);
+});
+
 const interruptions: Record<string, (node: TestNode, snapshot: Buffer) => Promise<unknown>> = {
   'an outage': async (node) => {
     await node.stop();
@@ -120,6 +163,47 @@ test('a restore of a snapshot from before the enrollment keeps a removed machine
   await expect(addHost(node, 'removed')).rejects.toThrow('lockstep host allow --group web removed');
   await expect.poll(() => root.status('POST', 'sys/hosts/groups/web/allow', { body: { name: 'removed' } })).toBe(200);
   await addHost(node, 'removed');
+});
+
+test('a restore of a snapshot from before the enrollment keeps a contained machine out', async () => {
+  const node = await startFleet();
+  const root = node.client;
+  const { bytes } = await root.call('GET', 'sys/storage/raft/snapshot');
+  await addHost(node, 'stolen');
+  await containPrincipal(root, 'host:stolen');
+  await root.write('sys/storage/raft/snapshot', bytes);
+  await expect(addHost(node, 'stolen')).rejects.toThrow('is contained');
+});
+
+test('a running agent returns after its host was removed for silence', async () => {
+  const node = await startFleet();
+  const root = node.client;
+  await declareService(node, 'orders', { identity: ['svid'] });
+  await using machine = new HostMachine(node);
+  const jwtFile = join(machine.folder, 'instance-token');
+  writeFileSync(jwtFile, platform.sign('i-1'));
+  writeFileSync(machine.configFile, 'directory: run\nrefresh_interval: 1s\n');
+  const line = `enroll --group web --address ${node.http} --ca-cert ${node.caFile} --service orders`;
+  await runAgentCommand(machine, `${line} --login jwt,jwt_file=${jwtFile}`);
+  await machine.startAgent();
+  await waitForService(machine, 'orders', isReady);
+  const readSerial = (): string => new X509Certificate(machine.read('run/orders/svid.pem')).serialNumber;
+  const firstSerial = readSerial();
+  const readEntityId = (): Promise<string> => root.read('sys/hosts?name=i-1', 'data.hosts.0.entity_id');
+  const firstEntityId = await readEntityId();
+
+  // The quota refuses the agent's reports, and the new hosts show that others can reach the cluster.
+  await root.write('sys/quotas/rate-limit/reports', { path: 'sys/hosts/self', rate: 1, interval: '24h' });
+  await root.status('POST', 'sys/hosts/self');
+  for (let minute = 0; minute < 17; minute++) {
+    await addHost(node, `new-${minute}`);
+    await passTime(node, minuteMs);
+  }
+  await root.send('DELETE', 'sys/quotas/rate-limit/reports');
+  await expect.poll(readSerial).not.toBe(firstSerial);
+  await waitForService(machine, 'orders', isReady);
+  expect(await readEntityId()).not.toBe(firstEntityId);
+  expect(machine.logged.filter((one) => one.includes('enrolled as the host'))).toHaveLength(2);
 });
 
 test('an agent enrolls from its image, keeps that over a restart, and enrolls again after a removal', async () => {

@@ -102,6 +102,14 @@ describe('a cluster that has finished its move', () => {
     await expect(writing).rejects.toThrow('an ML-DSA key in a definition needs a finished upgrade');
   });
 
+  test('stores no enrollment rule before it finishes the upgrade', async () => {
+    const node = await play({ directory: createDirectory(), from: 'the first entry' });
+    const data = { auth_mount: 'aws', role: 'web' };
+    const path = 'sys/enrollment-rules/web';
+    const writing = node.send({ operation: 'write', path, data, token: recording.rootToken });
+    await expect(writing).rejects.toThrow('an enrollment rule needs a finished upgrade');
+  });
+
   test('finishes the upgrade to this build', async () => {
     const node = await play({ directory: createDirectory(), from: 'the first entry' });
     await node.send({ operation: 'write', path: 'sys/cluster/upgrade', token: recording.rootToken });
