@@ -101,6 +101,11 @@ export function isHostSilent(runtime: ReportReader, stored: StoredHost, nowMs: n
   return nowMs - stored.contactMs >= hostSilenceMs || isReportRestored(stored, runtime.rollback);
 }
 
+/** Unlike the state `disabled`, this also holds for a host that is revoked or contained. */
+export function isHostDisabled(identities: Call['state'], stored: StoredHost): boolean {
+  return readEntity(identities, findHostEntityId(identities, stored))?.isDisabled === true;
+}
+
 /** Returns `enrolled` also for a silent host. */
 export function readHostState(runtime: Reader, scope: Scope, stored: StoredHost): EnrolledHost['state'] {
   const listBlocks = (principal: string) =>
@@ -114,6 +119,6 @@ export function readHostState(runtime: Reader, scope: Scope, stored: StoredHost)
   if (isUnreported(identities, stored)) return 'unreported';
   const isRemoved = findRetirement(getStore(runtime), stored.links.at(-1)?.principal ?? '') !== undefined;
   if (isRemoved || !hasSecretId(runtime, scope, stored)) return 'revoked';
-  if (readEntity(identities, findHostEntityId(identities, stored))?.isDisabled === true) return 'disabled';
+  if (isHostDisabled(identities, stored)) return 'disabled';
   return stored.expiresMs > 0 ? 'invited' : 'enrolled';
 }

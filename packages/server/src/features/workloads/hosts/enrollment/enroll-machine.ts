@@ -17,7 +17,7 @@ import { requireUncontained } from '../../../access/containment/retire.ts';
 import { buildIdentity, issueSecretId, prepareHost } from '../create-host.ts';
 import type { OpenGroup } from '../group-requests.ts';
 import { enrollmentRate } from '../limits.ts';
-import { listHostPrincipals, readHostState } from '../read-hosts.ts';
+import { isHostDisabled, listHostPrincipals, readHostState } from '../read-hosts.ts';
 import { buildRemoval } from '../remove-host.ts';
 import { requireUnbarred } from './barred-hosts.ts';
 import { type VerifiedMachine, verifyMachine } from './verify-machine.ts';
@@ -83,7 +83,7 @@ function requireReplaceable(
         `to free it, an administrator can run lockstep host remove ${name}, and then lockstep host allow ${name}`,
     );
   if (state === 'contained') requireUncontained(runtime, `host "${name}"`, principals);
-  if (state === 'disabled')
+  if (isHostDisabled(call.state, before))
     throw new LockstepError(
       'failed-precondition',
       `the entity of host "${name}" is disabled; an administrator can enable it`,

@@ -13,7 +13,7 @@ import { getScanState } from '../../../../background/credential-scans.ts';
 import type { StateReader } from '../../../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../../../request/scope.ts';
 import { generalSilenceMs, removalsPerCheckMax, silenceChecks } from '../limits.ts';
-import { isHostSilent, readHostState } from '../read-hosts.ts';
+import { isHostDisabled, isHostSilent, readHostState } from '../read-hosts.ts';
 import { buildBundleReportDeletions, buildRemoval, type Removal } from '../remove-host.ts';
 
 /**
@@ -77,11 +77,14 @@ async function isAnyHostInContact(runtime: StateReader, call: Call): Promise<boo
 
 /** An invited host could not return by itself. A contained or disabled one would return without that restriction. */
 async function listRemovableHosts(runtime: StateReader, call: Call, group: string): Promise<readonly StoredHost[]> {
+  const scope = getCallScope(call);
+  const isRestricted = (host: StoredHost): boolean =>
+    readHostState(runtime, scope, host) === 'contained' ||
+    isHostDisabled(getScanState(runtime, scope.mounts.identity), host);
   const hosts: StoredHost[] = [];
   for await (const host of scanHosts(runtime, call, groupHostsPrefix(group))) {
     if (host.machineId === '') continue;
-    const state = isHostSilent(runtime, host, call.now) ? readHostState(runtime, getCallScope(call), host) : 'enrolled';
-    if (state !== 'contained' && state !== 'disabled') hosts.push(host);
+    if (!isHostSilent(runtime, host, call.now) || !isRestricted(host)) hosts.push(host);
   }
   return hosts;
 }
