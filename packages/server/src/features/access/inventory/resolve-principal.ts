@@ -332,12 +332,16 @@ function listCandidates(search: Search): readonly Candidate[] {
   return candidates.filter(({ foundBy }) => (spelling ?? foundBy) === foundBy);
 }
 
-/** Finds a deleted token or secret ID by its stamp, or the entities of the removed hosts with a name. */
+/**
+ * Finds a deleted token or secret ID by its stamp, or a removed host by its name. The host has all entities of its
+ * login name, and that name itself, because a machine that enrolls again gets another entity.
+ */
 async function findRecorded(search: Search, candidates: readonly Candidate[]): Promise<ResolvedPrincipal[]> {
   const { runtime, scope, text, spelling = 'host' } = search;
-  const hosts = new Set<string>();
+  const hostEntities = new Map<string, ReadonlySet<string>>();
   for await (const caller of iterateCallers(runtime, scope.id)) {
-    if (spelling === 'host' && isHostCaller(runtime, scope, caller, text)) hosts.add(caller.entityId);
+    if (spelling === 'host' && isHostCaller(runtime, scope, caller, text))
+      hostEntities.set(caller.login, new Set(hostEntities.get(caller.login)).add(caller.entityId));
     for (const { ended, kind, name, foundBy } of candidates) {
       const links = ended && findStampedLinks(runtime, caller, ended);
       if (links !== undefined)
@@ -346,10 +350,13 @@ async function findRecorded(search: Search, candidates: readonly Candidate[]): P
         ];
     }
   }
-  return [...hosts].map((id) => ({
-    ...matchCredential(search, 'entity', `entity:${id}`, [createLink(derivePrincipal(scope.id, 'entity', id), 0)]),
-    foundBy: 'host',
-  }));
+  return [...hostEntities].map(([login, ids]) => {
+    const [firstId = ''] = ids;
+    const entities = [...ids].map((id) => derivePrincipal(scope.id, 'entity', id));
+    const links = [createLink(derivePrincipal(scope.id, 'entity', firstId), 0)];
+    const match = matchCredential(search, 'entity', `entity:${firstId}`, links);
+    return { ...match, principals: [...entities, login], foundBy: 'host' };
+  });
 }
 
 async function* scanLinks({ runtime, call, scope }: Search): AsyncGenerator<readonly Link[]> {
