@@ -29,7 +29,8 @@ export function buildBar(
   const principal = deriveBarPrincipal(call, stored);
   const team = { kind: 'host group', name: group } as const;
   return {
-    facts: [{ type: 'hostBarred', name, group }],
+    // Whoever may allow the names of this group must not be able to lift the bar of another.
+    facts: [{ type: 'hostBarred', name, group: findBarringGroup(call.state, name) ?? group }],
     parentFacts: [buildRetirement(runtime, call, { principal, team, createdMs: 0, allowsLaterLinks: false })],
   };
 }
