@@ -46,7 +46,9 @@ export async function checkSilentHosts(runtime: StateReader, call: Call, group: 
     const dueMs = Math.min(streakStartMs, now + 1_000 * removeAfterSeconds - streakMs);
     return { facts: [schedule(dueMs, 0)], parentFacts: [] };
   }
-  const overdue = streak < streakMin ? [] : hosts.filter(({ contactMs }) => now - contactMs >= silenceMs);
+  // A host's record also holds its count of recent enrollments.
+  const isOverdue = (host: StoredHost): boolean => now - host.contactMs >= silenceMs && now >= host.nextEnrollmentMs;
+  const overdue = streak < streakMin ? [] : hosts.filter(isOverdue);
   // These reads are tracked, so a concurrent report keeps its host.
   const removed = overdue.slice(0, removalsPerCheckMax).flatMap(({ name, contactMs }) => {
     const current = readHost(call.state, name);
