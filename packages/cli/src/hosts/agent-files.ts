@@ -111,8 +111,9 @@ export function planConfiguration(files: AgentFiles, identity: HostIdentitySetti
     login: identity.login,
   };
   for (const [key, value] of Object.entries(settings))
-    if (value === undefined) document.delete(key);
-    else document.set(key, document.createNode(value, { aliasDuplicateObjects: false }));
+    if (value !== undefined) document.set(key, document.createNode(value, { aliasDuplicateObjects: false }));
+    // An empty document is no mapping yet, and `delete` would throw.
+    else if (document.has(key)) document.delete(key);
   for (const service of files.services) addService(document, service);
   const text = document.toString({ lineWidth: 0 });
   parseAgentConfig(text, configFile);
