@@ -7,7 +7,7 @@ import type { ClientRequest } from 'node:http';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setImmediate } from 'node:timers/promises';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import { shuffle } from '@lockstep/test/support/wait';
+import { pause, shuffle } from '@lockstep/test/support/wait';
 import { restrictKeyExchange } from '../key-exchange.ts';
 import { type AgentLogin, startEnrolledAgent } from './enrolled-agent.ts';
 import { createLightMachine, type LightMachine, startLightHost } from './light-host.ts';
@@ -31,6 +31,8 @@ export interface FleetMessage {
   readonly startsPhase?: boolean;
   /** Blocks the process after the answer, so that its hosts send nothing. */
   readonly pauseMs?: number;
+  /** Delays the requests of the light hosts until this time has passed. Their subscriptions continue. */
+  readonly holdMs?: number;
   /** The current version of the secret. */
   readonly secretVersion: number;
   /** The current trust bundle in PEM. */
@@ -131,7 +133,8 @@ function answerParent(hosts: FleetHost[], currentHost: CurrentHost): void {
     connections.connectionsOpen += 1;
     Object(message).socket.once('close', () => (connections.connectionsOpen -= 1));
   });
-  process.on('message', ({ start, pauseMs, ...expected }: FleetMessage) => {
+  process.on('message', ({ start, pauseMs, holdMs, ...expected }: FleetMessage) => {
+    if (holdMs !== undefined) machine.hold.until = pause(holdMs);
     if (start !== undefined) void startHosts(hosts, currentHost, machine, start);
     const errors = hosts.flatMap(({ record }) => record.error ?? []);
     process.send?.({

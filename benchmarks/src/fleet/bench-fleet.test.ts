@@ -18,6 +18,7 @@ test('counts the work of a light host and a real agent', async () => {
       start_requests: positive,
       start_connections: positive,
       rest_cores: positive,
+      subscribed_cores: positive,
       idle_cores: positive,
     },
     cold_start: {
@@ -36,7 +37,7 @@ test('counts the work of a light host and a real agent', async () => {
     start_curve: expect.arrayContaining([{ seconds: positive, hosts: 2 }]),
   });
   expect(text).toMatch(/^Expired credentials( +0){5}$/m);
-  expect(text).toMatch(/^starting auth\/approle\/login 200 +2( +0){4}$/m);
+  expect(text).toMatch(/^starting sys\/events\/subscribe\/\* 101 +2( +0){4}$/m);
   expect(text).toMatch(/ s \|#{50}\| 2$/m);
   expect(text).not.toMatch(/NaN|undefined/);
 });

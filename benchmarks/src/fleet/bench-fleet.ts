@@ -17,8 +17,14 @@ import type { AgentLogin } from './enrolled-agent.ts';
 import { openEnrollment, startEnrolledCluster } from './enrolled-cluster.ts';
 import { FleetPhases } from './fleet-phases.ts';
 import { FleetProcesses } from './fleet-processes.ts';
-import { formatSummary, summarizeFleet } from './fleet-summary.ts';
-import { formatPhases, measureIdleCores, measurePhase, type PhaseFigures } from './phase-figures.ts';
+import { type Baseline, formatSummary, summarizeFleet } from './fleet-summary.ts';
+import {
+  formatPhases,
+  measureIdleCores,
+  measurePhase,
+  measureSubscribedCores,
+  type PhaseFigures,
+} from './phase-figures.ts';
 import { drawStartCurve } from './start-curve.ts';
 
 const laterPhases = ['steady', 'changed_secret', 'killed_leader', 'taint'];
@@ -154,7 +160,7 @@ async function benchFleet(options: FleetOptions, report: WriteLine, print: Write
     taint: () => phases.taint(),
   };
   const results = new Map<string, PhaseFigures>();
-  let idleCores: number | undefined;
+  let baseline: Baseline | undefined;
   for (const [name, run] of Object.entries(runs)) {
     if (laterPhases.includes(name) && !options.phases.includes(name)) continue;
     const figures = await measurePhase(measured, run);
@@ -163,10 +169,12 @@ async function benchFleet(options: FleetOptions, report: WriteLine, print: Write
     results.set(name, figures);
     if (!figures.is_complete || figures.expired_credentials > 0) process.exitCode = 1;
     if (!figures.is_complete) break;
-    if (name === 'steady') idleCores = await measureIdleCores(measured);
+    if (name !== 'steady') continue;
+    const idleCores = await measureIdleCores(measured);
+    baseline = { idleCores, subscribedCores: await measureSubscribedCores(measured, options.steadySeconds * 1_000) };
   }
 
-  const summary = summarizeFleet(results, hosts, idleCores);
+  const summary = summarizeFleet(results, hosts, baseline);
   print(`\n${formatPhases(results)}\n\n${drawStartCurve(phases.curve, hosts)}\n\n${formatSummary(summary)}`);
   const figures = { summary, ...Object.fromEntries(results), start_curve: phases.curve };
   return { bench: 'fleet', ...options, ...figures, machine: describeMachine() };

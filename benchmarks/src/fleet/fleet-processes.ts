@@ -51,6 +51,11 @@ export class FleetProcesses {
     await this.#ask(() => ({ pauseMs }));
   }
 
+  /** Delays the light hosts' requests for `holdMs`, so that the nodes serve only their subscriptions. */
+  async hold(holdMs: number): Promise<void> {
+    await this.#ask(() => ({ holdMs }));
+  }
+
   /** Sums the counts. The figures of the event loop are those of the busiest process. */
   async count(message: Pick<FleetMessage, 'countsExpired' | 'startsPhase'> = {}): Promise<FleetAnswer> {
     const answers = await this.#ask(() => message);

@@ -10,6 +10,7 @@ const labels = [
   ['start_connections', 'Connections for a start'],
   ['poll_cpu_ms', 'Node CPU ms for an unchanged poll'],
   ['rest_cores', 'Node cores at rest'],
+  ['subscribed_cores', '  with only the subscriptions'],
   ['idle_cores', '  while the hosts pause'],
   ['expired_credentials', 'Expired credentials'],
 ] as const;
@@ -17,29 +18,39 @@ const labels = [
 /** A figure is undefined if its phase did not run or finish. */
 export type FleetSummary = { readonly [name in (typeof labels)[number][0]]: number | undefined };
 
-/** @param idleCores - What the nodes use while the hosts send nothing. The steady phase measures it. */
+/** What the nodes use without any poll. The steady phase measures it. */
+export interface Baseline {
+  /** While the hosts send nothing. */
+  readonly idleCores: number;
+  /** While they only keep their subscriptions. */
+  readonly subscribedCores: number;
+}
+
 export function summarizeFleet(
   phases: ReadonlyMap<string, PhaseFigures>,
   hosts: number,
-  idleCores: number | undefined,
+  baseline: Baseline | undefined,
 ): FleetSummary {
   const getFinished = (name: string): PhaseFigures | undefined =>
     phases.get(name)?.is_complete === true ? phases.get(name) : undefined;
-  const getBusyMs = (phase: PhaseFigures): number =>
-    phase.node_cpu_ms_per_host * hosts - (idleCores ?? 0) * phase.counted_seconds * 1_000;
+  const getMsAbove = (phase: PhaseFigures, cores: number): number =>
+    phase.node_cpu_ms_per_host * hosts - cores * phase.counted_seconds * 1_000;
   const start = getFinished('cold_start');
   const steady = getFinished('steady');
-  const pollMs = steady !== undefined && steady.polls > 0 ? getBusyMs(steady) / steady.polls : undefined;
-  const hasNetStart = start !== undefined && pollMs !== undefined;
+  const hasPolls = baseline !== undefined && steady !== undefined && steady.polls > 0;
+  const pollMs = hasPolls ? getMsAbove(steady, baseline.subscribedCores) / steady.polls : undefined;
+  const netStartMs =
+    hasPolls && start !== undefined ? getMsAbove(start, baseline.idleCores) - start.polls * (pollMs ?? 0) : undefined;
   return {
     start_seconds: start?.seconds,
     start_cpu_ms: start?.node_cpu_ms_per_host,
-    start_net_cpu_ms: hasNetStart ? roundToHundredths((getBusyMs(start) - start.polls * pollMs) / hosts) : undefined,
+    start_net_cpu_ms: netStartMs && roundToHundredths(netStartMs / hosts),
     start_requests: start?.start_requests_per_host,
     start_connections: start?.start_connections_per_host,
     poll_cpu_ms: pollMs && roundToHundredths(pollMs),
     rest_cores: steady?.node_cores,
-    idle_cores: idleCores,
+    subscribed_cores: baseline?.subscribedCores,
+    idle_cores: baseline?.idleCores,
     expired_credentials: [...phases.values()].reduce((sum, phase) => sum + phase.expired_credentials, 0),
   };
 }

@@ -9,7 +9,10 @@ import { LightWorkload } from './light-workload.ts';
 import { type FleetHost, HostRecord } from './service-record.ts';
 
 /** What the light hosts of a process share. */
-export type LightMachine = Omit<Machine, 'startWorkload'>;
+export interface LightMachine extends Omit<Machine, 'startWorkload'> {
+  /** Each request waits for `until`. The subscriptions continue. */
+  readonly hold: { until: Promise<void> | undefined };
+}
 
 /**
  * Starts the agent of an enrolled host without its keys, files and sockets. Its requests, deadlines and retries are
@@ -32,7 +35,12 @@ export function startLightHost(
   const { refreshIntervalMs } = config;
   const environment = { connection, now: Date.now, log: record.log, hostName: login.name };
   const context = openAgentContext({ ...environment, refreshIntervalMs, machine });
-  return { record, agent: new Agent(context, config, 'bench', async () => context.client.close()) };
+  const request: typeof context.client.request = async (...parts) => {
+    await shared.hold.until;
+    return await context.client.request(...parts);
+  };
+  const held = { ...context, client: { ...context.client, request } };
+  return { record, agent: new Agent(held, config, 'bench', async () => context.client.close()) };
 }
 
 /** The services of a host get different keys, in case a node caches the keys that it has parsed. */
@@ -43,6 +51,7 @@ export function createLightMachine(): LightMachine {
   let usedKeys = 0;
   const chainsByIssuer = new Map<string, readonly X509Certificate[]>();
   return {
+    hold: { until: undefined },
     openStateFile: () => ({ read: () => undefined, write: () => Promise.resolve(), remove: () => Promise.resolve() }),
     generateSvidKey: () => keys[usedKeys++ % keyCount] ?? generateSvidKey(),
     // The agent parses a chain to find its root, which is the same for all SVIDs of an issuer.

@@ -128,17 +128,42 @@ const idleSamples = { count: 4, drainMs: 400, measureMs: 1_000, resumeMs: 1_000 
  */
 export async function measureIdleCores({ cluster, fleet }: MeasuredFleet): Promise<number> {
   const { count, drainMs, measureMs, resumeMs } = idleSamples;
-  const read = (): number => cluster.nodes.reduce((sum, node) => sum + readPreciseCpuSeconds(node.process.pid ?? 0), 0);
   let cores = Infinity;
   for (let sample = 0; sample < count; sample++) {
     await fleet.pause(drainMs + measureMs);
     await pause(drainMs);
-    const beforeSeconds = read();
+    const beforeSeconds = readNodeCpuSeconds(cluster);
     await pause(measureMs);
-    cores = Math.min(cores, ((read() - beforeSeconds) * 1_000) / measureMs);
+    cores = Math.min(cores, ((readNodeCpuSeconds(cluster) - beforeSeconds) * 1_000) / measureMs);
     await pause(resumeMs);
   }
   return Number(cores.toFixed(3));
+}
+
+/** A node stores the contacts of the last polls within this time (`contactWriteIntervalMs`). */
+const lastWriteMs = 5_500;
+const subscribedSampleMs = 10_000;
+
+/**
+ * Returns the cores that the nodes use while the hosts keep their subscriptions, but do not poll.
+ *
+ * @param steadyMs - The length of the steady period. A short one also shortens this measurement.
+ */
+export async function measureSubscribedCores({ cluster, fleet }: MeasuredFleet, steadyMs: number): Promise<number> {
+  const drainMs = Math.min(lastWriteMs, steadyMs);
+  const measureMs = Math.min(subscribedSampleMs, steadyMs);
+  await fleet.hold(drainMs + measureMs);
+  await pause(drainMs);
+  const beforeSeconds = readNodeCpuSeconds(cluster);
+  await pause(measureMs);
+  const cores = ((readNodeCpuSeconds(cluster) - beforeSeconds) * 1_000) / measureMs;
+  // The delayed polls must not count toward the next phase.
+  await pause(drainMs);
+  return Number(cores.toFixed(3));
+}
+
+function readNodeCpuSeconds(cluster: TestCluster): number {
+  return cluster.nodes.reduce((sum, node) => sum + readPreciseCpuSeconds(node.process.pid ?? 0), 0);
 }
 
 /** A node that still has uses after this time ends its flush (`useFlushDurationMsMax`). */
