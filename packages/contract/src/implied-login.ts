@@ -13,6 +13,8 @@ export interface UnsignedSvid {
   readonly mountPath: string;
   /** The public key that would verify it. */
   readonly key: KeyObject;
+  /** The end of that key's issuer, in milliseconds since the Unix epoch. */
+  readonly keyEndMs: number;
 }
 
 /** What a host has asked for and received as one service. It has the field names of the audit line. */
@@ -27,6 +29,8 @@ export type AuditedDelivery = {
   /** The ID of the revision that a rollout has assigned. */
   readonly revision?: string | undefined;
   readonly rollout_error?: string | undefined;
+  /** Why the service got no token. A refused mint has no audit line of its own. */
+  readonly token_error?: string | undefined;
   readonly reads: readonly AuditedRead[];
 };
 

@@ -254,9 +254,10 @@ export function describeSvid(call: Call, fields: FieldValues<typeof mintJwtField
     identity,
     workload: parseWorkload(role, fields.workload),
   });
-  const { key } = loadJwtKey(requireIssuers(call.state).active);
+  const { active } = requireIssuers(call.state);
+  const { key } = loadJwtKey(active);
   const links = listLinks(call, subject, spiffeId);
-  return { spiffeId, audiences: fields.audience, links, mountPath: call.mount.path, key };
+  return { spiffeId, audiences: fields.audience, links, mountPath: call.mount.path, key, keyEndMs: active.endMs };
 }
 
 async function mintJwt(call: Call, fields: FieldValues<typeof mintJwtFields>): Promise<Decision<SpiffeFact>> {

@@ -395,7 +395,7 @@ test("gives the same answers from a host's record, from keys of their own, and f
     expect(callers).toHaveLength(1);
     const lists = [
       ...callers.map((caller) => iterateUsesOfCaller(runtime, caller)),
-      ...['kept/a', 'kept/data/a', 'moved/data/a', 'sys/mounts'].map((path) =>
+      ...['kept/a', 'kept/data/a', 'kept/metadata', 'moved/data/a', 'sys/mounts'].map((path) =>
         iterateUsesOfPath(runtime, rootScope, path),
       ),
       ...['', 'kept/', 'moved/data/'].map((prefix) => iterateUsesBelow(runtime, rootScope, prefix)),
@@ -419,20 +419,21 @@ test("gives the same answers from a host's record, from keys of their own, and f
   const expired = { ...at('kept/old'), nowMs: node.clock.wallMs() - 402 * dayMs };
   await record([at('kept/a'), expired, at('deleted/a'), at('kept/b'), { ...at('kept/c'), isMissing: true }]);
   await record([at('kept/a', 3), at('kept/a', 2), at('kept/b', 2), { target: { path: 'sys/mounts' } }]);
-  await expectSameAnswers(6);
+  await record([{ target: { path: 'kept/' }, capability: 'list' }]);
+  await expectSameAnswers(7);
   expect((await listKeys()).filter((key) => key.includes('one-record'))).toEqual(['host/root/one-record']);
 
   await write('sys/mounts/kept/tune', { options: { version: '2' } });
-  await expectSameAnswers(6);
+  await expectSameAnswers(7);
   await write('sys/remount', { from: 'kept', to: 'moved' });
   await send(rootToken, 'delete', 'sys/mounts/deleted');
   await waitUntil(async () => {
     await sweepExpiredRecords(runtime, getDeadline());
-    return (await readAnswers('own-keys'))[0]?.length === 5;
+    return (await readAnswers('own-keys'))[0]?.length === 6;
   }, 'the deletion');
-  await expectSameAnswers(5);
+  await expectSameAnswers(6);
   await sweepUses();
-  await expectSameAnswers(4);
+  await expectSameAnswers(5);
 
   // After a rewind, the write of one use must not move the others into the future.
   const byMs = 500 * dayMs;
@@ -446,7 +447,7 @@ test("gives the same answers from a host's record, from keys of their own, and f
     getDeadline(),
   );
   await record([{ target: { path: 'sys/mounts' } }]);
-  await expectSameAnswers(5);
+  await expectSameAnswers(6);
 });
 
 test('sweeps the record of a host with many uses and long policy names', async () => {

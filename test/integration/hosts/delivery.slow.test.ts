@@ -203,6 +203,15 @@ test('issues a renewable token without minting a JWT, and audits its login', asy
   expect(await root.with({ token }).status('GET', 'secret/data/shop/unsigned/a')).toBe(403);
 });
 
+test('counts a token toward the quota of the mint, and audits its refusal', async () => {
+  const { deliver } = await createSite('mints');
+  await writeUntilEnd('sys/quotas/rate-limit/mints', { path: 'spiffe/', rate: 1, interval: '1h' });
+  expect(await deliver({ token: 'always' })).toMatchObject({ auth: { renewable: true } });
+  const offset = node.audited.length;
+  expect(await deliver({ token: 'always' })).toMatchObject({ token_error: { code: 'rate-limited' } });
+  expect(node.audited.slice(offset)).toContain('"token_error":"rate-limited');
+});
+
 test("accepts no other host's tags, and lists what a contained host has received", async () => {
   const { deliver, held } = await createSite('claims');
   const second = await deliver({ held }, await enroll('claims', 'claims-2'));

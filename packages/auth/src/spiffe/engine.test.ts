@@ -1,7 +1,8 @@
-import { randomBytes } from 'node:crypto';
+import { createPublicKey, randomBytes } from 'node:crypto';
 import type { LoginGrant } from '@lockstep/contract/engine';
 import { TimeMs } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
+import type { RequestNetworkOrigin } from '@lockstep/contract/network-origin';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import {
   caExtensions,
@@ -20,9 +21,12 @@ const id = 'spiffe://example.org/ns/Web';
 const startMs = Date.now() + 3_600_000;
 const nowSeconds = Math.floor(startMs / 1000);
 
-async function openMount(...chain: readonly TestSvid[]): Promise<EngineHarness> {
+function openMount(...chain: readonly TestSvid[]): Promise<EngineHarness> {
   const [leaf, ...authorities] = chain.map(({ der }) => der);
-  const from = { address: '127.0.0.1', certificate: leaf, authorities };
+  return openMountFor({ address: '127.0.0.1', certificate: leaf, authorities });
+}
+
+async function openMountFor(from: RequestNetworkOrigin): Promise<EngineHarness> {
   const mount = tryEngine(spiffeAuth, { random: randomBytes, startMs, from });
   await mount.request('write', 'config', {
     trust_domain: 'spiffe://example.org',
@@ -60,6 +64,22 @@ test.each<[string, () => Promise<string>]>([
   ['no role matches', () => signJwt({ sub: 'spiffe://example.org/ns' })],
 ])('refuses a JWT-SVID: %s', async (reason, sign) => {
   await expectRefusal((await openMount()).logIn('login', { jwt: await sign() }), reason);
+});
+
+test("accepts a delivery's unsigned SVID until its issuer ends, although a static bundle still has the key", async () => {
+  const key = createPublicKey(domain.jwtKey);
+  const impliedSvid = {
+    spiffeId: id,
+    audiences: ['lockstep'],
+    links: [],
+    mountPath: 'spiffe/',
+    key,
+    keyEndMs: startMs + 1,
+  };
+  const mount = await openMountFor({ address: '127.0.0.1', certificate: undefined, impliedSvid });
+  expect(await mount.logIn('login', {})).toMatchObject({ alias: { name: id } });
+  mount.advance(1);
+  await expectRefusal(mount.logIn('login', {}), 'has expired');
 });
 
 test('refuses every JWT-SVID if no audience is configured', async () => {

@@ -101,7 +101,7 @@ function requireTrustedSvid(call: Call, svid: UnsignedSvid): { readonly id: Spif
 async function verifyImpliedSvid(call: Call, svid: UnsignedSvid): Promise<VerifiedSvid> {
   const { id, config } = requireTrustedSvid(call, svid);
   const { jwtKeys = [] } = (await findBundle(call, config)) ?? {};
-  if (!jwtKeys.some(({ key }) => key.equals(svid.key)))
+  if (svid.keyEndMs <= call.now || !jwtKeys.some(({ key }) => key.equals(svid.key)))
     throw createLoginError(`the issuer of ${svid.mountPath} has expired or is revoked; read the mount's rotation`);
   return { ...id, authority: svid.key };
 }

@@ -48,7 +48,7 @@ export class ContactWriter {
     for (let at = 0; at < contacts.length; at += contactsPerWriteMax)
       await this.#store(contacts.slice(at, at + contactsPerWriteMax), deadline).catch((error: unknown) => {
         // A conflict, a lost quorum, a full disk and a sealed node are expected.
-        if (!(error instanceof LockstepError)) this.#onFault(error);
+        if (!(error instanceof LockstepError) || error.code === 'internal') this.#onFault(error);
       });
   }
 

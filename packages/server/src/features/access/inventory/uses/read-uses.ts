@@ -87,7 +87,7 @@ export async function* iterateUsesOfPaths(
     for (const mount of listStoredMounts(runtime, scope, bare)) {
       const relative = bare.slice(mount.path.length);
       // The second path is the one from before the upgrade of a KV mount.
-      const forms = [relative, relative.replace(/^(?:meta)?data\//, '')];
+      const forms = [relative, relative.replace(/^(?:meta)?data(?:\/|$)/, '')];
       for (const form of forms) storedPaths.add(form);
       const folders = forms.flatMap((one) => [...one.matchAll(/\//g)].map(({ index }) => one.slice(0, index + 1)));
       for (const stored of new Set([...forms, ...folders, ''])) {
