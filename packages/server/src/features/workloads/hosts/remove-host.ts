@@ -38,8 +38,10 @@ export async function removeHost(
   const stored = readHost(call.state, name);
   if (stored?.group !== group)
     throw new LockstepError('not-found', `host group "${group}" has no host "${name}"; see lockstep host list`);
-  // The entry of a contained host stays until the release. Otherwise its name could return in another group.
-  requireUncontained(runtime, `host "${name}"`, listHostPrincipals(runtime, getCallScope(call), stored));
+  // The entry of a contained, invited host stays until the release. Otherwise its name could return in another group.
+  // A host that has enrolled itself needs its bar before the release, after which its machine would return at once.
+  if (stored.machineId === '')
+    requireUncontained(runtime, `host "${name}"`, listHostPrincipals(runtime, getCallScope(call), stored));
   const data = { name, group, entity_id: findHostEntityId(call.state, stored) };
   const deletions = await buildBundleReportDeletions(runtime, call, [stored]);
   const removal = await leaveGroup(runtime, call, stored, openGroup);
