@@ -30,21 +30,27 @@ async function findByName(runtime: Runtime, call: Call, input: Secret): Promise<
   const stored = await findByStoredName(runtime, call, input);
   // A credential's name is unique, but the name of an entity or login may since have been reused by another principal.
   if (stored !== undefined && stored.kind !== 'entity' && stored.kind !== 'login') return stored;
-  const matches = stored === undefined ? [] : [stored];
-  for (const { name, principals } of await findPrincipals(runtime, call, input)) {
-    const [first = ''] = principals;
-    if (stored?.principals.includes(first) === true) continue;
-    const own = readBlocks(getStore(runtime), first).flatMap(
-      ({ key }) => readContainment(getStore(runtime), key) ?? [],
+  const found = await findPrincipals(runtime, call, input);
+  const matches = found.flatMap(({ principals }) => listContainments(runtime, principals));
+  if (stored !== undefined && found[0] !== undefined && matches.length === 0)
+    throw new LockstepError(
+      'invalid-input',
+      `the name matches ${found[0].name}, which is not contained; for the containment of another principal with that name, use ${formatContainment(runtime, call, stored).id}`,
     );
-    if (stored !== undefined && own.length === 0)
-      throw new LockstepError(
-        'invalid-input',
-        `the name matches ${name}, which is not contained; for the containment of another principal with that name, use ${formatContainment(runtime, call, stored).id}`,
-      );
-    matches.push(...own);
-  }
-  return selectLatest(runtime, call, matches);
+  return selectLatest(runtime, call, stored === undefined ? matches : [stored, ...matches]);
+}
+
+/**
+ * Returns the containments of the first of `principals`. If none is in force, it adds those that block one of the
+ * others: a host and the entity of its machine's ordinary login have a login name in common.
+ */
+function listContainments(runtime: Runtime, [first = '', ...others]: readonly string[]): readonly Containment[] {
+  const store = getStore(runtime);
+  const read = (principal: string): readonly Containment[] =>
+    readBlocks(store, principal).flatMap(({ key }) => readContainment(store, key) ?? []);
+  const isInForce = ({ release }: Containment): boolean => release === undefined;
+  const own = read(first);
+  return own.some(isInForce) ? own : [...own, ...others.flatMap(read).filter(isInForce)];
 }
 
 export function findById(runtime: Runtime, call: Call, input: Secret): Containment | undefined {
