@@ -7,6 +7,7 @@ import { signAwsLogin } from '@lockstep/client/aws-login';
 import { STSClient } from '@aws-sdk/client-sts';
 import { findMotoServerCommand } from '@lockstep/seal/aws-kms/moto.fixture';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { startContainment, waitForScan } from '../integration/containment/containment.fixture.ts';
 import { tryEnroll } from '../integration/hosts/self-enrollment.fixture.ts';
 import {
   type AwsAccounts,
@@ -83,6 +84,17 @@ test('an instance enrolls when its agent starts, stays out after a removal, and 
   await expect
     .poll(() => site.runAsAdministrator('lockstep host list'), { interval: 1_000 })
     .toContain('shop-orders (delivered');
+});
+
+test("the containment of a host does not block the login name that its IAM role's instances share", async () => {
+  const root = site.node.client;
+  const id = await startContainment(root, instanceId);
+  expect(await tryEnrollAs(aws.homeWeb)).toContain(`lockstep contain release ${id}`);
+  const sts = new STSClient({ region: 'us-east-1', endpoint: aws.endpoint, credentials: aws.homeWeb });
+  const login = await signAwsLogin(sts, { serverId: 'lockstep.example.com' });
+  await root.with({ token: '' }).obtainToken('auth/aws/login', { ...login, role: 'web-hosts' });
+  await waitForScan(root, id);
+  await root.write('sys/containment/release', { principal: id });
 });
 
 test('refuses another account, and lets neither a user nor a session of the same name take over the host', async () => {

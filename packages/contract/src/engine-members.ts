@@ -90,6 +90,8 @@ export interface MachineLogin {
   readonly nameSource: string;
   /** Returns the name that the credential's issuer has signed, or undefined if there is none. */
   readonly findName: (login: LoginGrant) => string | undefined;
+  /** True if that name is also the login's alias. Otherwise machines may share an alias, as those of an IAM role do. */
+  readonly isNameAlias: boolean;
 }
 
 /** The members of an `EngineSpec` that say where its handlers run, and when they run again. */

@@ -52,7 +52,10 @@ export type ObjectReference = {
   readonly kind: ObjectKind;
   readonly namespace: string;
   readonly name: string;
-  /** The login name or SPIFFE ID of an entity whose `name` is generated. Show it instead of `name`. */
+  /**
+   * The login name or SPIFFE ID of an entity whose `name` is generated, or `host:NAME` for that of a removed host. Show
+   * it instead of `name`.
+   */
   readonly login_name?: string;
   /** The service or host group whose login role this is. Show it instead of `name`. */
   readonly derived_from?: { readonly kind: 'service' | 'host group'; readonly name: string };

@@ -298,7 +298,8 @@ describe('a machine stays out', () => {
     const principal = kind === 'host' ? 'host:i-1' : `secret-id:approle/${accessor}`;
     const { id } = (await containPrincipal(admin, principal)).containment;
     expect(await getError('web', proof('i-1'))).toContain(`lockstep contain release ${id}`);
-    expect(await getError('db', proof('i-1', 'db'))).toContain('belongs to a host of another');
+    const refusal = kind === 'host' ? 'is contained' : 'belongs to a host of another';
+    expect(await getError('db', proof('i-1', 'db'))).toContain(refusal);
     await admin.write('sys/containment/release', { principal: id });
     await (await enroll(admin, 'web', proof('i-1'))).report();
   });

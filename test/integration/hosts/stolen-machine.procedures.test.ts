@@ -14,7 +14,7 @@ let admin: TestClient;
 let namespaces = 0;
 
 beforeAll(async () => {
-  node = await startTestNode();
+  node = await startTestNode({ hasTls: true });
 });
 afterAll(() => node.close());
 beforeEach(async () => {
@@ -36,7 +36,7 @@ const logInMachine = (name: string, mount = 'vm'): Promise<TestClient> =>
 
 async function readSecretAsService({ client }: SelfEnrolledHost): Promise<void> {
   const request = { audience: 'lockstep', workload: { name: 'orders' } };
-  const { token } = await client.write('spiffe/role/hosts-web/mintjwt', request);
+  const token = await client.write<string>('spiffe/role/hosts-web/mintjwt', request, 'data.token');
   const { text } = await admin.call('POST', 'auth/spiffe/login', {
     token: '',
     body: { role: 'service-orders' },
@@ -61,6 +61,25 @@ test.each([
   if (isRemoved) await removeWithoutBar('a1');
   expect(listPaths((await containPrincipal(admin, 'login:vm/a1')).replace)).toEqual([secretPath]);
   expect(listPaths((await containPrincipal(admin, 'login:vm/a2')).replace)).toEqual([]);
+});
+
+test("the containment of a machine's certificate lists what its host has read, or states a gap", async () => {
+  await admin.write('sys/mounts/pki', { type: 'pki' });
+  const ca = await admin.write('pki/root/generate/internal', { common_name: 'CA', key_type: 'ec', ttl: '100h' });
+  await admin.write('pki/roles/machines', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+  await admin.write('sys/auth/cert', { type: 'cert' });
+  await admin.write('auth/cert/certs/web', { certificate: ca['certificate'] });
+  await admin.write('sys/enrollment-rules/web', { auth_mount: 'cert', role: 'web' });
+  await admin.write('sys/policy/issuer', { policy: 'path "pki/issue/*" { capabilities = ["update"] }' });
+  await admin.write('auth/vm/role/web', { role_type: 'jwt', token_policies: 'issuer' });
+  const containCertificate = async (requester: TestClient, name: string) => {
+    const issued = await requester.write('pki/issue/machines', { common_name: name });
+    const machine = admin.with({ cert: String(issued['certificate']), key: String(issued['private_key']) });
+    await readSecretAsService(await enroll(machine, 'web'));
+    return await containPrincipal(admin, String(issued['serial_number']));
+  };
+  expect(listPaths((await containCertificate(await logInMachine('issuer'), 'w1')).replace)).toEqual([secretPath]);
+  expect((await containCertificate(admin, 'w2')).gaps.join()).toContain('has no entity');
 });
 
 test("a host's name selects the host, and blocks its machine's login", async () => {
@@ -128,7 +147,7 @@ test('the access report of a secret names a removed host', async () => {
   await removeWithoutBar('a1');
   expect(await admin.read(`sys/access/path?path=${secretPath}`, 'data.did.items')).toContainEqual(
     expect.objectContaining({
-      caller: expect.objectContaining({ hosts: [expect.objectContaining({ login_name: 'host-a1' })] }),
+      caller: expect.objectContaining({ hosts: [expect.objectContaining({ login_name: 'host:a1' })] }),
     }),
   );
 });

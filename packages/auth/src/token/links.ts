@@ -62,6 +62,18 @@ export function listEntitylessSeries(links: readonly Link[]): readonly string[] 
   );
 }
 
+/**
+ * Returns the principals of the login names from which a host's enrollment derives. The last is the machine's own.
+ * An invited host has none: its handover ends in the inviter's token, whereas an enrollment has no token.
+ *
+ * @param links - Those of the host's secret ID, or of the token of its login.
+ */
+export function listEnrollmentLogins(links: readonly Link[]): readonly string[] {
+  const handedOver = links.filter(({ isHandedOver }) => isHandedOver).map(({ principal }) => principal);
+  if (parsePrincipal(handedOver.at(-1) ?? '', 'token') !== undefined) return [];
+  return handedOver.filter((principal) => parsePrincipal(principal, 'login') !== undefined);
+}
+
 /** Appends the links of a login's alias and entity. `timeMs` is the log time. */
 export function appendIdentityLinks(
   links: readonly Link[],

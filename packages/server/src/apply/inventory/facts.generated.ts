@@ -33,6 +33,7 @@ export interface UseCaller {
   readonly role: string;
   /** The token's own policies, without those of its entity and groups. */
   readonly policies: readonly string[];
+  /** The token's display name, or `host:NAME` for a host. */
   readonly displayName: string;
   /** The other entities from which the token derives, oldest first. */
   readonly linkedEntities: readonly CallerLink[];
@@ -43,6 +44,11 @@ export interface UseCaller {
    * The last can be its own.
    */
   readonly tokenSeries: readonly string[];
+  /**
+   * For a host that has enrolled itself, the `Link.principal` of each login name from which its secret ID derives. The
+   * last is its machine's. They are not part of the ID. Since fact version 14, before which no such host exists.
+   */
+  readonly enrollmentLogins: readonly string[];
 }
 export const useCallerCodec: wire.MessageCodec<UseCaller> = wire.message({
   id: wire.text(1),
@@ -55,6 +61,7 @@ export const useCallerCodec: wire.MessageCodec<UseCaller> = wire.message({
   linkedEntities: wire.repeatedEmbed(8, callerLinkCodec),
   login: wire.text(9),
   tokenSeries: wire.repeatedText(10),
+  enrollmentLogins: wire.repeatedText(11),
 });
 
 export interface StoredRevision {

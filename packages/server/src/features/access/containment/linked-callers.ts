@@ -36,13 +36,13 @@ export async function findLinkedCallers(search: CallerSearch): Promise<LinkedCal
   const principals = new Set(containment.principals);
   const named = [containment.entityId, ...containment.principals.map((one) => parsePrincipal(one, 'entity')?.id ?? '')];
   const entityIds = new Set(named);
-  for await (const id of scanLoginEntities(search)) entityIds.add(id);
+  // The logins of a certificate link its requester as a handover.
+  const includesHandovers = kind === 'certificate' || sparedUntilMs < blockedMs;
+  for await (const id of scanLoginEntities(search, includesHandovers)) entityIds.add(id);
   entityIds.delete('');
   const own = readStoredCaller(getUsesState(runtime), callerId)?.caller;
   // The descendants of a token without an entity record its series instead.
   const series = own?.entityId === '' ? own.tokenSeries.at(-1) : undefined;
-  // The logins of a certificate link its requester as a handover.
-  const includesHandovers = kind === 'certificate' || sparedUntilMs < blockedMs;
   const predecessorId = await findUnnamedPredecessor(search);
   const isUnusedToken = callerId !== '' && own === undefined;
   return {
@@ -72,9 +72,15 @@ export async function* iterateLogins(runtime: StateReader, scope: Scope, method?
 
 /**
  * Yields the entities that a blocked login name or secret ID has had. It gets another if its alias is moved or deleted.
+ * With `includesHandovers`, also yields the entities of the hosts that have enrolled themselves through such a name.
  */
-async function* scanLoginEntities({ runtime, home, containment, limit }: CallerSearch): AsyncGenerator<string> {
+async function* scanLoginEntities(
+  { runtime, home, containment, limit }: CallerSearch,
+  includesHandovers: boolean,
+): AsyncGenerator<string> {
   const { kind, name, principals } = containment;
+  const isEnrolledHost = ({ enrollmentLogins }: UseCaller): boolean =>
+    includesHandovers && enrollmentLogins.some((login) => principals.includes(login));
   if (kind === 'secret-id') {
     const accessor = name.slice(name.lastIndexOf('/') + 1);
     // A merged login records no accessor, and neither does a secret ID's last use.
@@ -84,15 +90,17 @@ async function* scanLoginEntities({ runtime, home, containment, limit }: CallerS
     // Each namespace that trusts the issuer gives the ID an entity of its own.
     // An unrelated one may also issue the same ID.
     const spiffeId = parsePrincipal(principals[0] ?? '', 'login')?.id ?? '';
-    for await (const { login, entityId, namespace, linkedEntities } of limit(iterateCallers(runtime))) {
+    for await (const caller of limit(iterateCallers(runtime))) {
+      const { login, entityId, namespace, linkedEntities } = caller;
+      if (isEnrolledHost(caller)) yield entityId;
       if (parsePrincipal(login, 'login')?.id !== spiffeId && !principals.includes(login)) continue;
       const scope = findScope(runtime, NamespaceId(namespace));
       if ((scope && isWithin(scope, home.id)) || linkedEntities.some((one) => one.namespace === home.id))
         yield entityId;
     }
   } else if (principals.some((one) => parsePrincipal(one, 'login') !== undefined))
-    for await (const { login, entityId } of limit(iterateCallers(runtime, home.id)))
-      if (principals.includes(login)) yield entityId;
+    for await (const caller of limit(iterateCallers(runtime, home.id)))
+      if (principals.includes(caller.login) || isEnrolledHost(caller)) yield caller.entityId;
 }
 
 /**

@@ -2,6 +2,7 @@
 import type { Entity } from '@lockstep/auth/identity/facts.generated';
 import { findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/records';
 import { findAliasByName, findEntityByName, readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
+import { formatMetadataAlias } from '@lockstep/auth/roles/role-name';
 import { decryptBatchToken } from '@lockstep/auth/token/batch-token';
 import { deriveAccessor } from '@lockstep/auth/token/generate-token';
 import {
@@ -31,6 +32,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { normalizeSerial } from '@lockstep/x509/serials';
 import { storageKeyBytesMax } from '@lockstep/storage/limits';
 import type { Authorizer, EngineRunner } from '../../../request/runtime-interfaces.ts';
+import { hostCallerPrefix } from '../../../request/inventory/identify-caller.ts';
 import { listCredentialMounts } from '../../../request/routing/resolve-mount.ts';
 import { getCallScope, getRoutingState, type Scope } from '../../../request/scope.ts';
 import {
@@ -41,7 +43,7 @@ import {
   scanMount,
   scanTokens,
 } from '../../../background/credential-scans.ts';
-import { findHolder, listEntityPrincipals } from '../../../background/credential-holder.ts';
+import { findHolder, listEntityPrincipals, listMachinePrincipals } from '../../../background/credential-holder.ts';
 import { iterateCallers } from './uses/read-uses.ts';
 import { findEngine } from '../../../apply/mount-engines.ts';
 import type { UseCaller } from '../../../apply/inventory/facts.generated.ts';
@@ -152,9 +154,15 @@ export async function findPrincipals(
     // Skip these scans after a match. Their names are generated, so a second match is unlikely.
     if (found.length > 0 && (foundBy === 'secret-id' || foundBy === 'database-user')) break;
     for (const match of await finders[foundBy](search))
-      if (!found.some(({ principals }) => principals[0] === match.principals[0])) found.push({ ...match, foundBy });
+      if (!found.some((one) => isCoveredBy(match, one))) found.push({ ...match, foundBy });
   }
   return found.length > 0 ? found : await findDeleted(search);
+}
+
+/** A host also covers the entity of its machine's ordinary login, unless that entity has another login name. */
+function isCoveredBy({ principals: [first, ...others] }: Match, { principals, foundBy }: ResolvedPrincipal): boolean {
+  if (first === principals[0]) return true;
+  return foundBy === 'host' && others.length > 0 && others.every((principal) => principals.includes(principal));
 }
 
 const finders: Record<Spelling, (search: Search) => readonly Match[] | Promise<readonly Match[]>> = {
@@ -333,15 +341,18 @@ function listCandidates(search: Search): readonly Candidate[] {
 }
 
 /**
- * Finds a deleted token or secret ID by its stamp, or a removed host by its name. The host has all entities of its
- * login name, and that name itself, because a machine that enrolls again gets another entity.
+ * Finds a deleted token or secret ID by its stamp, or a removed host by its name. A host that has enrolled itself is
+ * also found by the ID of a deleted entity.
  */
 async function findRecorded(search: Search, candidates: readonly Candidate[]): Promise<ResolvedPrincipal[]> {
-  const { runtime, scope, text, spelling = 'host' } = search;
-  const hostEntities = new Map<string, ReadonlySet<string>>();
+  const { runtime, scope, text, spelling } = search;
+  const hosts = new Map<string, ResolvedPrincipal>();
   for await (const caller of iterateCallers(runtime, scope.id)) {
-    if (spelling === 'host' && isHostCaller(runtime, scope, caller, text))
-      hostEntities.set(caller.login, new Set(hostEntities.get(caller.login)).add(caller.entityId));
+    const { login, entityId, enrollmentLogins, displayName } = caller;
+    if ((spelling ?? 'host') === 'host' && isHostCaller(runtime, scope, caller, text))
+      hosts.set(login, matchRemovedHost(search, caller, text, hosts.get(login)));
+    if ((spelling ?? 'entity') === 'entity' && entityId === text && enrollmentLogins.length > 0)
+      return [{ ...matchRemovedHost(search, caller, displayName.slice(hostCallerPrefix.length)), foundBy: 'entity' }];
     for (const { ended, kind, name, foundBy } of candidates) {
       const links = ended && findStampedLinks(runtime, caller, ended);
       if (links !== undefined)
@@ -350,13 +361,32 @@ async function findRecorded(search: Search, candidates: readonly Candidate[]): P
         ];
     }
   }
-  return [...hostEntities].map(([login, ids]) => {
-    const [firstId = ''] = ids;
-    const entities = [...ids].map((id) => derivePrincipal(scope.id, 'entity', id));
-    const links = [createLink(derivePrincipal(scope.id, 'entity', firstId), 0)];
-    const match = matchCredential(search, 'entity', `entity:${firstId}`, links);
-    return { ...match, principals: [...entities, login], foundBy: 'host' };
-  });
+  return [...hosts.values()];
+}
+
+/**
+ * A machine gets another entity each time that it returns, so the host's principals are its login names. One entity
+ * identifies it, because a machine could make the list of all of them too long for a containment.
+ *
+ * @param earlier - The match for another caller with the same login.
+ */
+function matchRemovedHost(
+  search: Search,
+  caller: UseCaller,
+  name: string,
+  earlier?: ResolvedPrincipal,
+): ResolvedPrincipal {
+  const { runtime, scope } = search;
+  const links = [createLink(derivePrincipal(scope.id, 'entity', caller.entityId), 0)];
+  const match = earlier ?? matchCredential(search, 'entity', `entity:${caller.entityId}`, links);
+  const logins = [
+    caller.login,
+    ...listAuthMounts(search)
+      .filter(({ id }) => id === caller.loginMount)
+      .map((mount) => deriveLoginPathPrincipal(mount, formatMetadataAlias(caller.role, name))),
+    ...listMachinePrincipals(runtime, scope, name, caller.enrollmentLogins),
+  ];
+  return { ...match, principals: [...new Set([...match.principals, ...logins])], foundBy: 'host' };
 }
 
 async function* scanLinks({ runtime, call, scope }: Search): AsyncGenerator<readonly Link[]> {

@@ -1,10 +1,12 @@
 import { readEntity } from '@lockstep/auth/identity/read-identity';
-import type { Page, ReportedCaller, ReportedUse } from '@lockstep/reports/access-reports';
+import type { ObjectReference, Page, ReportedCaller, ReportedUse } from '@lockstep/reports/access-reports';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { hostCallerPrefix } from '../../../../request/inventory/identify-caller.ts';
 import { resolveKvPath } from '../../../../request/routing/kv-path.ts';
-import { findScope } from '../../../../request/scope.ts';
+import { findScope, type Scope } from '../../../../request/scope.ts';
+import { findHostCaller } from '../uses/read-uses.ts';
 import { formatTime, type ReportContext } from './context.ts';
 import { PageCollector } from './pages.ts';
 import type { Caller, Use } from './recorded-uses.ts';
@@ -66,10 +68,10 @@ export function formatUse(context: ReportContext, use: Use): ReportedUse {
 function formatCaller(context: ReportContext, caller: Caller): ReportedCaller {
   const { runtime } = context;
   const { scope, entityId, loginMount } = caller;
-  const entity = referToEntity(context, scope, entityId);
+  const entity = referToHost(context, scope, entityId);
   const role = referToRole(context, scope, caller.role);
   const logins = listLogins(context, scope, readEntity(runtime.state(scope.mounts.identity), entityId));
-  const entityName = entity?.name === entityId ? undefined : (entity?.login_name ?? entity?.name);
+  const entityName = entity?.login_name ?? (entity?.name === entityId ? undefined : entity?.name);
   // The hosts of a group share its login name.
   const isHost = role?.derived_from?.kind === 'host group';
   const name = isHost ? entityName : (logins.find(({ mountId }) => mountId === loginMount)?.name ?? entityName);
@@ -86,7 +88,15 @@ function formatCaller(context: ReportContext, caller: Caller): ReportedCaller {
       .filter(({ isHandedOver }) => !isHandedOver)
       .flatMap((link) => {
         const home = findScope(runtime, NamespaceId(link.namespace));
-        return (home && referToEntity(context, home, link.entityId)) ?? [];
+        return (home && referToHost(context, home, link.entityId)) ?? [];
       }),
   };
+}
+
+/** The entity of a removed host is deleted, but the host's caller has its name. */
+function referToHost(context: ReportContext, scope: Scope, entityId: string): ObjectReference | null {
+  const reference = referToEntity(context, scope, entityId);
+  if (reference?.name !== entityId) return reference;
+  const name = findHostCaller(context.runtime, scope, entityId)?.displayName ?? '';
+  return name.startsWith(hostCallerPrefix) ? { ...reference, login_name: name } : reference;
 }

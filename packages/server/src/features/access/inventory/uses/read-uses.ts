@@ -135,6 +135,12 @@ export async function* iterateUsesBelow(runtime: Runtime, scope: Scope, prefix: 
       if (`${use.path}/`.startsWith(prefix) || (use.isMerged && prefix.startsWith(use.path))) yield use;
 }
 
+/** Returns the caller of a host's own login. Returns undefined if its uses are not in the host's record. */
+export function findHostCaller(runtime: Runtime, scope: Scope, entityId: string): UseCaller | undefined {
+  const uses = readHostUses(getUsesState(runtime), hostUsesPrefix(scope.id) + entityId);
+  return uses.find(({ caller }) => caller.entityId === entityId)?.caller;
+}
+
 /** Yields a caller's uses in all namespaces. */
 export async function* iterateUsesOfCaller(runtime: Runtime, caller: UseCaller): AsyncGenerator<Use> {
   for await (const recorded of iterateRecordedUses(runtime, caller)) {

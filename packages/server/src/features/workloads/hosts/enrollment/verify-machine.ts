@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import type { EnrollmentRule } from '@lockstep/auth/identity/facts.generated';
 import { readEntity } from '@lockstep/auth/identity/read-identity';
-import { appendIdentityLinks } from '@lockstep/auth/token/links';
+import { appendIdentityLinks, deriveLoginPrincipal } from '@lockstep/auth/token/links';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { Call, Caller, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -19,6 +19,7 @@ import { recordFailure } from '../../../../request/record-failure.ts';
 import { resolveRoute } from '../../../../request/routing/resolve-request.ts';
 import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import { getCallScope, type ScopedRequest } from '../../../../request/scope.ts';
+import { requireUncontained } from '../../../access/containment/retire.ts';
 import { toHostName } from '../host-name.ts';
 import { hostNameLengthMax } from '../limits.ts';
 import { findRuleLogin } from '../../../../request/login/enrollment-login.ts';
@@ -63,9 +64,12 @@ export async function verifyMachine(
   const admitted = { ...admitNestedRequest(runtime, { request, resolution }, call), call: loginCall };
   try {
     const grant = await verifyAdmittedLogin(admitted);
-    const caller = buildCaller(runtime, request, admitted, { ...grant, role: rule.role });
     const signedName = login.findName(grant) ?? '';
     const name = toHostName(signedName);
+    // The checks of the login would refuse this too, but would not name the containment.
+    if (name !== undefined && login.isNameAlias)
+      requireUncontained(runtime, `host "${name}"`, [deriveLoginPrincipal(resolution.mount.view, name)]);
+    const caller = buildCaller(runtime, request, admitted, { ...grant, role: rule.role });
     if (name === undefined)
       throw new LockstepError(
         'invalid-input',
