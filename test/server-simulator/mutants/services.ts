@@ -283,6 +283,12 @@ export const mutants: readonly MutantRow[] = [
     ['/enrollment/enroll-machine.ts', 'requireUnbarred(runtime, call, { group, name });', ''],
   ],
   [
+    'contained-machine-logs-in',
+    'enrollment',
+    'enrollment/contained-login',
+    ['/background/credential-holder.ts', 'login === enrollmentLogins.at(-1)', 'false'],
+  ],
+  [
     'outage-removes-hosts',
     'enrollment',
     'enrollment/removed-early',

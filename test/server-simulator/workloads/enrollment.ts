@@ -1,12 +1,14 @@
 // Invariants: a machine enrolls only in the group whose role accepts it, under its signed name, and within `max_hosts`.
 // A removal by hand keeps it out until it is allowed, even across a restore. A new enrollment ends the earlier one.
+// A contained machine can neither log in nor enroll, and the status lists its host's uses, even after the removal.
 // A silent host is removed, but not within ten minutes of a gap in time or a restore.
 import type { HostCredentials, HostList } from '@lockstep/reports/service-reports';
+import { Suspect } from '../suspect.ts';
 import { restoreAfter } from '../faults/rollbacks.ts';
 import { createJwtIssuer } from '../jwt.ts';
 import { enableServiceMounts, removeHosts } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
-import { anonymous, dayMs, expectSuccess, minuteMs, requireOk } from '../world.ts';
+import { allow, anonymous, dayMs, expectSuccess, minuteMs, requireOk } from '../world.ts';
 
 const hostsMax = 3;
 const names = ['vm-a', 'vm-b', 'vm-c', 'vm-d', 'vm-e'];
@@ -64,6 +66,26 @@ export const workload: Workload = {
           if ((await tryEnroll('scripted', name)).ok) return fail('enrollment/barred', name);
           await expectSuccess(world, 'enrollment/allow', () => write('sys/hosts/groups/scripted/allow', { name }));
           await enroll('scripted', name);
+        },
+        containMachine: async (random, id) => {
+          const name = `stolen${id}`;
+          const jwt = issuer.sign(name, { group: 'scripted' });
+          const logInMachine = () => call('write', 'auth/machines/login', { role: 'scripted', jwt }, anonymous);
+          const token = requireOk(await (await enroll('scripted', name))()).auth.client_token;
+          const suspect = new Suspect(world);
+          const path = `sys/policies/acl/${name}`;
+          await write(path, allow(path));
+          await write(`identity/entity/name/host-${name}`, { policies: [name] });
+          await write(path, allow(path), { token });
+          suspect.recordUse(path, [name], 'review');
+          requireOk(await logInMachine());
+          await suspect.contain('machine', name, { principal: random.pick([name, `login:machines/${name}`]) });
+          if ((await logInMachine()).ok) fail('enrollment/contained-login', name);
+          await write('sys/hosts/groups/scripted/remove', { name });
+          await suspect.checkStatus();
+          await write('sys/containment/release', { principal: name });
+          if ((await tryEnroll('scripted', name)).ok) fail('enrollment/returned-after-release', name);
+          await world.remove(path);
         },
         silenceMachine: async (random, id) => {
           const name = `silent${id}`;
