@@ -79,9 +79,10 @@ export const workload: Workload = {
           await write(path, allow(path), { token });
           suspect.recordUse(path, [name], 'review');
           requireOk(await logInMachine());
-          await suspect.contain('machine', name, { principal: random.pick([name, `login:machines/${name}`]) });
+          const principal = random.pick([name, `host:${name}`, `login:machines/${name}`]);
+          await expectSuccess(world, 'enrollment/contain', () => suspect.contain('machine', name, { principal }));
           if ((await logInMachine()).ok) fail('enrollment/contained-login', name);
-          await write('sys/hosts/groups/scripted/remove', { name });
+          await expectSuccess(world, 'enrollment/remove', () => write('sys/hosts/groups/scripted/remove', { name }));
           await suspect.checkStatus();
           await write('sys/containment/release', { principal: name });
           if ((await tryEnroll('scripted', name)).ok) fail('enrollment/returned-after-release', name);
