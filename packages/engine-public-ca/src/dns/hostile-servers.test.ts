@@ -7,7 +7,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { createTestNetwork } from '@lockstep/net/restricted-network.fixture';
 import { decode, encode, type Packet } from 'dns-packet';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { prefixLength } from './exchange.ts';
+import { headerOffsets, prefixLength } from './exchange.ts';
 import { responseRecordsMax } from './limits.ts';
 import { findChallengeName, findNameServers, findServerWithoutValue } from './lookups.ts';
 import { addTxtValue, type DnsCall, type DnsProvider } from './provider.ts';
@@ -79,6 +79,20 @@ describe("the node's AWS credentials", () => {
   });
 });
 
+/**
+ * Returns a response whose first record, an SSHFP with an unknown hash, makes dns-packet lose its offset. It would then
+ * read each further record at offset 0, where the ID and `label` form a name, and an NSEC record with many types follows.
+ */
+function buildRepeatingResponse(): Buffer {
+  const label = Buffer.alloc(33);
+  label.writeUInt8(label.length - 1);
+  label.writeUInt16BE(0x8000, headerOffsets.flags);
+  label.writeUInt16BE(responseRecordsMax, headerOffsets.answers);
+  label.writeUInt16BE(44, 13);
+  const types = Buffer.concat([Buffer.alloc(1), Buffer.alloc(257 * 16, 0xff)]);
+  return prefixLength(Buffer.concat([label, Buffer.from([0, 0, 47, 0, 1, 0, 0, 0, 0]), prefixLength(types)]));
+}
+
 describe('a query', () => {
   const manyRecords = Array.from({ length: responseRecordsMax + 1 }, () => txtRecord);
   const referral: Packet = { authorities: [{ type: 'NS', name, data: 'ns.example.net' }] };
@@ -95,6 +109,13 @@ describe('a query', () => {
   ])('reports %s', async (_, respond, problem) => {
     const server = await startServer(respond);
     expect((await findServerWithoutValue(tenantCall, [server], name, 'value'))?.problem).toMatch(problem);
+  });
+
+  it('spends little time on a response whose records overlap', async () => {
+    const server = await startServer(buildRepeatingResponse);
+    const before = process.threadCpuUsage();
+    expect((await findServerWithoutValue(tenantCall, [server], name, 'value'))?.problem).toMatch('malformed');
+    expect(process.threadCpuUsage(before).user / 1_000).toBeLessThan(200);
   });
 
   it('ignores the value at another name', async () => {
