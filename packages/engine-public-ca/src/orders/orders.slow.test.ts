@@ -129,6 +129,29 @@ describe('an order', () => {
     expect(await readStatus()).toMatchObject({ state: 'valid', last_error: '' });
   });
 
+  test('ends when its role no longer allows the target of a CNAME', async () => {
+    const { ca, dns, write, readStatus, run } = await createMount();
+    await write('roles/shop', { allowed_cname_domains: 'acme.example.com' });
+    dns.cnames.set('_acme-challenge.shop.example.com', 'acme.example.com');
+    dns.isSecondaryLagging = true;
+    await run(minuteMs);
+    expect(dns.values.size).toBe(2);
+    await write('roles/shop', { allowed_cname_domains: [] });
+    dns.isSecondaryLagging = false;
+    await run(10 * minuteMs);
+    expect([ca.listSerials().length, dns.values.size]).toEqual([0, 0]);
+    expect((await readStatus())['last_error']).toContain('allowed_cname_domains');
+  });
+
+  test.each(['order', 'certificate'])('is replaced after a day if the CA cannot send its %s', async (broken) => {
+    const { ca, dns, readStatus, run } = await createWaitingMount();
+    dns.isSecondaryLagging = false;
+    ca.intercept = (resource) =>
+      resource === broken && ca.orders.length === 1 ? buildProblem(500, 'serverInternal') : undefined;
+    await run(dayMs + hourMs);
+    expect([(await readStatus())['state'], ca.orders.length, dns.values.size]).toEqual(['valid', 2, 0]);
+  });
+
   test('leaves no value when its certificate is deleted, even if an addition arrives late', async () => {
     const { mount, dns, run } = await createWaitingMount();
     const [late = ''] = dns.values;
@@ -450,6 +473,19 @@ describe('rotate', () => {
     expect(Object.fromEntries(ca.revoked)).toEqual({ '800001': 1, '800002': 1 });
     expect(await readStatus()).toMatchObject({ state: 'valid', version: 3, pending_revocations: [] });
     await expect(read('keys/shop/web', { version: 2 })).rejects.toMatchObject({ code: 'not-found' });
+  });
+
+  test('revokes the other versions while one cannot be revoked', async () => {
+    const { ca, write, read, readStatus, run } = await createIssuedMount();
+    // This stands for the certificate of a staging CA that has since been reset.
+    const unknown = new X509Certificate(String((await read('keys/shop/web'))['certificate'])).raw.toString('base64url');
+    ca.intercept = (_, { certificate }) => (certificate === unknown ? buildProblem(404, 'malformed') : undefined);
+    await write('renew/shop/web');
+    await run(minuteMs);
+    await write('rotate/shop/web');
+    await expect(run(minuteMs)).rejects.toThrow('refused to revoke');
+    expect([...ca.revoked.keys()]).toEqual(['800002']);
+    expect(await readStatus()).toMatchObject({ version: 3, pending_revocations: ['80:00:01'] });
   });
 
   test('followed by a deletion revokes without a replacement, and repeats a failed revocation', async () => {
