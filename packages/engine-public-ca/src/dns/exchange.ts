@@ -3,21 +3,22 @@ import type { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { decode, type DecodedPacket } from 'dns-packet';
-import { exchangeTimeoutMs, responseBytesMax, responseRecordsMax } from './limits.ts';
+import { AUTHORITATIVE_ANSWER, TRUNCATED_RESPONSE } from 'dns-packet';
+import { decodeSections, type DnsSections, headerOffsets } from './decode-message.ts';
+import { exchangeTimeoutMs, responseBytesMax } from './limits.ts';
 import { parseDnsServer } from './names.ts';
 
 export type ExchangeCall = Pick<Call, 'network' | 'random' | 'signal'>;
 
-export interface DnsResponse {
+export interface DnsResponse extends DnsSections {
   readonly message: Buffer;
-  readonly packet: DecodedPacket;
+  readonly isAuthoritative: boolean;
   /** The response code's mnemonic, such as `NOERROR`. */
   readonly rcode: string;
 }
 
-/** The offsets of a message's header fields, each of which has 16 bits (RFC 1035, section 4.1.1). */
-export const headerOffsets = { id: 0, flags: 2, questions: 4, answers: 6, authorities: 8, additionals: 10 } as const;
+/** The bit QR of the header's flags. */
+const responseFlag = 1 << 15;
 
 /** The response codes by number (RFC 2136, section 2.2). */
 const rcodes = 'NOERROR FORMERR SERVFAIL NXDOMAIN NOTIMP REFUSED YXDOMAIN YXRRSET NXRRSET NOTAUTH NOTZONE'.split(' ');
@@ -71,21 +72,19 @@ async function readMessage(server: string, socket: AsyncIterable<Buffer>): Promi
 }
 
 function parseResponse(server: string, request: Buffer, message: Buffer): DnsResponse {
-  const packet = decodeBounded(message);
-  if (packet?.type !== 'response' || packet.id !== request.readUInt16BE(headerOffsets.id) || packet.flag_tc)
+  const sections = decodeSections(message);
+  if (sections === undefined || !isCompleteResponse(message, request))
     throw createResponseError(server, 'a malformed response');
-  const code = message.readUInt16BE(headerOffsets.flags) & 0xf;
-  return { message, packet, rcode: rcodes[code] ?? `code ${code}` };
+  const flags = message.readUInt16BE(headerOffsets.flags);
+  const code = flags & 0xf;
+  const isAuthoritative = (flags & AUTHORITATIVE_ANSWER) !== 0;
+  return { ...sections, message, isAuthoritative, rcode: rcodes[code] ?? `code ${code}` };
 }
 
-function decodeBounded(message: Buffer): DecodedPacket | undefined {
-  const { questions, answers, authorities, additionals } = headerOffsets;
-  try {
-    const counts = [questions, answers, authorities, additionals].map((offset) => message.readUInt16BE(offset));
-    return counts.reduce((sum, count) => sum + count) > responseRecordsMax ? undefined : decode(message);
-  } catch {
-    return undefined;
-  }
+function isCompleteResponse(message: Buffer, request: Buffer): boolean {
+  const { id, flags } = headerOffsets;
+  const hasSameId = message.readUInt16BE(id) === request.readUInt16BE(id);
+  return hasSameId && (message.readUInt16BE(flags) & (responseFlag | TRUNCATED_RESPONSE)) === responseFlag;
 }
 
 function createResponseError(server: string, response: string): LockstepError {

@@ -7,7 +7,8 @@ import { Secret } from '@lockstep/contract/secret';
 import { createTestNetwork } from '@lockstep/net/restricted-network.fixture';
 import { decode, encode, type Packet } from 'dns-packet';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { headerOffsets, prefixLength } from './exchange.ts';
+import { headerOffsets } from './decode-message.ts';
+import { prefixLength } from './exchange.ts';
 import { responseRecordsMax } from './limits.ts';
 import { findChallengeName, findNameServers, findServerWithoutValue } from './lookups.ts';
 import { addTxtValue, type DnsCall, type DnsProvider } from './provider.ts';
@@ -93,6 +94,12 @@ function buildRepeatingResponse(): Buffer {
   return prefixLength(Buffer.concat([label, Buffer.from([0, 0, 47, 0, 1, 0, 0, 0, 0]), prefixLength(types)]));
 }
 
+/** Replaces the start of a response's first name, after the length and the header, with a pointer to that name. */
+function pointToItself(response: Buffer): Buffer {
+  response.writeUInt16BE(0xc000 + 12, 2 + 12);
+  return response;
+}
+
 describe('a query', () => {
   const manyRecords = Array.from({ length: responseRecordsMax + 1 }, () => txtRecord);
   const referral: Packet = { authorities: [{ type: 'NS', name, data: 'ns.example.net' }] };
@@ -104,6 +111,7 @@ describe('a query', () => {
     ['half a header', () => prefixLength(Buffer.alloc(5)), 'malformed'],
     ['another ID', ({ id = 0 }) => encodeResponse({ id: id ^ 1 }, { answers: [txtRecord] }), 'malformed'],
     ['too many records', (request) => encodeResponse(request, { answers: manyRecords }), 'malformed'],
+    ['a loop of pointers', (request) => pointToItself(encodeResponse(request, { answers: [txtRecord] })), 'malformed'],
     ['a failure', (request) => encodeResponse(request, { flags: 2, answers: [txtRecord] }), 'SERVFAIL'],
     ['a referral', (request) => encodeResponse(request, referral), 'a referral'],
   ])('reports %s', async (_, respond, problem) => {

@@ -1,9 +1,11 @@
 /** Timeout of one DNS exchange, including the connection. */
 export const exchangeTimeoutMs = 5_000;
-/** Maximum size of a DNS response. It holds over 250 challenge values, and bounds the work of decompressing names. */
+/** Maximum size of a DNS response. It holds over 250 challenge values. */
 export const responseBytesMax: number = 16 * 1024;
-/** Maximum records in a DNS response. One compressed name can follow thousands of pointers. */
+/** Maximum records in a DNS response. */
 export const responseRecordsMax = 300;
+/** Maximum labels and compression pointers in one name of a response. It also ends a loop of pointers. */
+export const nameStepsMax = 128;
 /** Maximum aliases between a challenge's name and its TXT record. */
 export const cnameChainLengthMax = 8;
 /** Maximum name servers of a zone, which are all asked at once. Zones rarely have more than 13. */

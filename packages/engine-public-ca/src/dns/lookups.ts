@@ -2,8 +2,9 @@
 import { getServers } from 'node:dns';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { AddressDeniedError } from '@lockstep/contract/outbound-network';
-import { type Answer, type DecodedPacket, encode, RECURSION_DESIRED } from 'dns-packet';
-import { type ExchangeCall, exchangeMessage, generateMessageId } from './exchange.ts';
+import { encode, RECURSION_DESIRED } from 'dns-packet';
+import type { DnsRecord } from './decode-message.ts';
+import { type DnsResponse, type ExchangeCall, exchangeMessage, generateMessageId } from './exchange.ts';
 import { cnameChainLengthMax, serversMax } from './limits.ts';
 import { isDnsName } from './names.ts';
 
@@ -82,7 +83,7 @@ export async function findServerWithoutValue(
   const check = async (server: string): Promise<ServerWithoutValue | undefined> => {
     try {
       const records = await queryServer(call, server, { type: 'TXT', name });
-      const hasValue = records.some((record) => record.type === 'TXT' && [record.data].flat().join('') === value);
+      const hasValue = records.some(({ text }) => text === value);
       return hasValue ? undefined : { server, problem: undefined };
     } catch (error) {
       if (!(error instanceof LockstepError)) throw error;
@@ -99,9 +100,7 @@ async function queryNames(
   question: Question,
 ): Promise<readonly string[]> {
   const records = await (servers.length > 0 ? queryAny(call, servers, question) : queryResolvers(call, question));
-  const names = records.flatMap((record) =>
-    record.type === 'CNAME' || record.type === 'NS' ? record.data.toLowerCase() : [],
-  );
+  const names = records.map(({ text }) => text);
   if (names.every(isDnsName)) return names;
   throw new LockstepError(
     'failed-precondition',
@@ -110,7 +109,7 @@ async function queryNames(
 }
 
 /** Asks the node's resolvers. Their addresses are subject to the namespace's rules, and stay out of the error. */
-async function queryResolvers(call: ExchangeCall, question: Question): Promise<readonly Answer[]> {
+async function queryResolvers(call: ExchangeCall, question: Question): Promise<readonly DnsRecord[]> {
   try {
     return await queryAny(call, getServers(), question);
   } catch (cause) {
@@ -126,7 +125,7 @@ async function queryAny(
   call: ExchangeCall,
   servers: readonly string[],
   question: Question,
-): Promise<readonly Answer[]> {
+): Promise<readonly DnsRecord[]> {
   const errors: unknown[] = [];
   for (const server of servers.slice(0, serversMax)) {
     try {
@@ -139,22 +138,20 @@ async function queryAny(
 }
 
 /** Returns the records that have the question's name and type. A name that does not exist has none. */
-async function queryServer(call: ExchangeCall, server: string, question: Question): Promise<readonly Answer[]> {
+async function queryServer(call: ExchangeCall, server: string, question: Question): Promise<readonly DnsRecord[]> {
   const request = encode({ id: generateMessageId(call), flags: RECURSION_DESIRED, questions: [question] });
-  const { packet, rcode } = await exchangeMessage(call, server, request);
-  const outcome = isReferral(packet) ? 'a referral to other servers' : rcode;
+  const response = await exchangeMessage(call, server, request);
+  const outcome = isReferral(response) ? 'a referral to other servers' : response.rcode;
   if (outcome !== 'NOERROR' && outcome !== 'NXDOMAIN')
     throw new LockstepError(
       'unavailable',
       `the DNS server ${server} answered the query for ${question.name} with ${outcome}; check that it serves that name's zone`,
     );
-  return (packet.answers ?? []).filter(
-    ({ type, name }) => type === question.type && name.toLowerCase() === question.name,
-  );
+  return response.answers.filter(({ type, name }) => type === question.type && name === question.name);
 }
 
 /** Distinguishes a referral from the answer that a name has no such record (RFC 2308, section 2.2). */
-function isReferral({ flag_aa: isAuthoritative, answers = [], authorities = [] }: DecodedPacket): boolean {
+function isReferral({ isAuthoritative, answers, authorities }: DnsResponse): boolean {
   const types = authorities.map(({ type }) => type);
   return !isAuthoritative && answers.length === 0 && types.includes('NS') && !types.includes('SOA');
 }

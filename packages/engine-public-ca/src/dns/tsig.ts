@@ -1,8 +1,9 @@
 // Transaction signatures (RFC 8945).
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { Secret } from '@lockstep/contract/secret';
-import { decode, encode } from 'dns-packet';
-import { type DnsResponse, headerOffsets, prefixLength } from './exchange.ts';
+import { encode } from 'dns-packet';
+import { headerBytes, headerOffsets } from './decode-message.ts';
+import { type DnsResponse, prefixLength } from './exchange.ts';
 import { tsigFudgeSeconds } from './limits.ts';
 
 export const tsigAlgorithms = ['hmac-sha256', 'hmac-sha384', 'hmac-sha512'] as const;
@@ -31,7 +32,6 @@ interface TsigFields {
   readonly status: Buffer;
 }
 
-const headerBytes = 12;
 /** Class ANY and TTL 0. */
 const classAndTtl = Buffer.from([0, 255, 0, 0, 0, 0]);
 const tsigErrors: { readonly [code: number]: string } = { 16: 'BADSIG', 17: 'BADKEY', 18: 'BADTIME' };
@@ -60,7 +60,7 @@ export function isResponseAuthentic(
 ): boolean {
   const fields = parseTsigRecord(key, response);
   if (fields === undefined) return false;
-  const unsigned = removeLastRecord(response.message);
+  const unsigned = removeLastRecord(response);
   fields.originalId.copy(unsigned);
   const expected = computeMac(key, Buffer.concat([prefixLength(request.mac), unsigned]), fields);
   const isRecent = Math.abs(nowMs / 1000 - fields.timers.readUIntBE(0, 6)) <= fields.timers.readUInt16BE(6);
@@ -74,9 +74,9 @@ export function findTsigError(key: TsigKey, response: DnsResponse): string | und
 }
 
 /** Returns undefined unless the last record is a well-formed TSIG record with the key's name and algorithm. */
-function parseTsigRecord(key: TsigKey, { packet }: DnsResponse): TsigFields | undefined {
-  const record = packet.additionals?.at(-1);
-  if (record?.type !== 'TSIG' || record.name.toLowerCase() !== key.tsigName.toLowerCase()) return undefined;
+function parseTsigRecord(key: TsigKey, { additionals }: DnsResponse): TsigFields | undefined {
+  const record = additionals.at(-1);
+  if (record?.type !== 'TSIG' || record.name !== key.tsigName.toLowerCase()) return undefined;
   const algorithm = encodeName(key.tsigAlgorithm);
   if (record.data.toString('latin1', 0, algorithm.length).toLowerCase() !== algorithm.toString('latin1'))
     return undefined;
@@ -100,12 +100,10 @@ function computeMac(key: TsigKey, content: Buffer, { timers, status }: Pick<Tsig
 }
 
 /** Returns a copy without the last additional record. The other bytes, including compressed names, do not change. */
-function removeLastRecord(message: Buffer): Buffer {
-  const copy = Buffer.from(message);
+function removeLastRecord({ message, additionals }: DnsResponse): Buffer {
+  const copy = Buffer.from(message.subarray(0, additionals.at(-1)?.offset));
   addToAdditionalCount(copy, -1);
-  decode(copy);
-  // dns-packet reports there how many bytes the last call consumed.
-  return copy.subarray(0, decode.bytes);
+  return copy;
 }
 
 function addToAdditionalCount(message: Buffer, difference: number): void {
