@@ -10,6 +10,7 @@ import {
   nameListCodec,
   orderHistoryCodec,
   type PubliccaFact,
+  type RevocationEnded,
   type RevocationList,
   revocationListCodec,
   roleCodec,
@@ -78,7 +79,7 @@ export function apply(state: WritableState, fact: PubliccaFact, { timeMs }: Fact
     case 'versionsCompromised':
       return markCompromised(state, fact.name);
     case 'revocationEnded':
-      return endRevocation(state, fact.name, timeMs);
+      return endRevocation(state, fact, timeMs);
     case 'historyWritten':
       state.put(historyPrefix + fact.id, orderHistoryCodec.encode(fact));
       state.wake(historyPrefix + fact.id, timeMs + historyPeriodMs);
@@ -200,9 +201,9 @@ function dropVersions(state: WritableState, name: string, versions: readonly Ver
   putRevocations(state, name, { requestedMs: requestedMs || nowMs, revocations: [...revocations, ...added] }, nowMs);
 }
 
-function endRevocation(state: WritableState, name: string, nowMs: number): undefined {
+function endRevocation(state: WritableState, { name, index }: RevocationEnded, nowMs: number): undefined {
   const list = readRevocationList(state, name);
-  putRevocations(state, name, { ...list, revocations: list.revocations.slice(1) }, nowMs);
+  putRevocations(state, name, { ...list, revocations: list.revocations.toSpliced(index, 1) }, nowMs);
 }
 
 function putRevocations(state: WritableState, name: string, list: RevocationList, nowMs: number): void {

@@ -20,12 +20,22 @@ export async function removeUnusedTxtValue(call: Call, id: string): Promise<Deci
   return { facts: [{ type: 'txtValueRemoved', id }], reply: {} };
 }
 
-/** Revokes the oldest compromised version of a certificate, unless it has expired. */
-export async function revokeNextVersion(call: Call, name: string): Promise<Decision<PubliccaFact>> {
-  const { version, issued } = readRevocationList(call.state, name).revocations[0] ?? {};
-  if (version === undefined || issued === undefined) return { reply: {} };
-  if (version.notAfterMs > call.cluster.time().stableMs) await revoke(call, issued);
-  return { facts: [{ type: 'revocationEnded', name }], reply: {} };
+/**
+ * Revokes the compromised versions of a certificate that have not expired. They can be from different CAs, so none waits
+ * for another. Throws only if all of them fail.
+ */
+export async function revokeVersions(call: Call, name: string): Promise<Decision<PubliccaFact>> {
+  const outcomes = await Promise.allSettled(
+    readRevocationList(call.state, name).revocations.map(async ({ version, issued }) => {
+      assert(version !== undefined && issued !== undefined, 'a revocation has its version');
+      if (version.notAfterMs > call.cluster.time().stableMs) await revoke(call, issued);
+    }),
+  );
+  const ended = outcomes.flatMap(({ status }, index) => (status === 'fulfilled' ? index : []));
+  const [first] = outcomes;
+  if (ended.length === 0 && first?.status === 'rejected') throw first.reason;
+  // Removing an entry moves the later ones, so those go first.
+  return { facts: ended.toReversed().map((index) => ({ type: 'revocationEnded', name, index })), reply: {} };
 }
 
 /**

@@ -3,7 +3,7 @@ import { type Call, type Decision, defineEngine, type Engine } from '@lockstep/c
 import { accountRoutes } from './accounts.ts';
 import { apply } from './apply.ts';
 import { certificateRoutes } from './certificates.ts';
-import { removeUnusedTxtValue, revokeNextVersion } from './cleanup.ts';
+import { removeUnusedTxtValue, revokeVersions } from './cleanup.ts';
 import { type PubliccaFact, publiccaFacts } from './facts.generated.ts';
 import { certificatePrefix, historyPrefix, revocationPrefix, txtPrefix } from './keys.ts';
 import { takeStep } from './orders/take-step.ts';
@@ -63,7 +63,7 @@ export const publicCa: Engine = defineEngine<PubliccaFact>({
 async function runTimer(call: Call, key: string): Promise<Decision<PubliccaFact>> {
   const name = key.slice(key.indexOf('/') + 1);
   if (key.startsWith(certificatePrefix)) return await takeStep(call, name);
-  if (key.startsWith(revocationPrefix)) return await revokeNextVersion(call, name);
+  if (key.startsWith(revocationPrefix)) return await revokeVersions(call, name);
   if (key.startsWith(txtPrefix)) return await removeUnusedTxtValue(call, name);
   // An order that starts meanwhile keeps the history.
   call.state.version(key);

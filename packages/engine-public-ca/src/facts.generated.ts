@@ -259,12 +259,15 @@ export const versionsCompromisedCodec: wire.MessageCodec<VersionsCompromised> = 
   name: wire.text(1),
 });
 
-/** The first entry of a RevocationList has been revoked, or has expired. */
+/** An entry of a RevocationList has been revoked, or has expired. */
 export interface RevocationEnded {
   readonly name: string;
+  /** The entry's position in the list, from 0. */
+  readonly index: number;
 }
 export const revocationEndedCodec: wire.MessageCodec<RevocationEnded> = wire.message({
   name: wire.text(1),
+  index: wire.uint(2),
 });
 
 /** The recent orders for one set of names at one CA. It outlives certificates, roles and accounts. */

@@ -58,7 +58,7 @@ const facts: readonly PubliccaFact[] = [
   publish(1),
   { type: 'versionsCompromised', name: 'shop/web' },
   publish(2),
-  { type: 'revocationEnded', name: 'shop/web' },
+  { type: 'revocationEnded', name: 'shop/web', index: 0 },
   { ...orderHistoryCodec.initial, type: 'historyWritten', id: 'a', attempts: 1, finalizedMs: [1] },
   { type: 'historyDeleted', name: 'a' },
 ];
