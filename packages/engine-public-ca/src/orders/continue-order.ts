@@ -2,14 +2,14 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { AcmeError, parseAuthorization, parseOrder } from '../acme/responses.ts';
 import { certificateCodec, type Order, type PrivateKey } from '../facts.generated.ts';
-import { clockSkewMsMax, orderAgeMsMax, stepRetryMsMax } from '../limits.ts';
+import { clockSkewMsMax, stepRetryMsMax } from '../limits.ts';
 import { buildCsr } from '../private-keys.ts';
 import { formatTime } from '../status.ts';
 import { advanceAuthorizations } from './authorizations.ts';
 import { type CheckedChain, checkChain } from './check-chain.ts';
 import { countFinalization } from './order-history.ts';
 import { getDefaultRenewalMs } from './renewal-window.ts';
-import { abandonOrder, proceed, retry, type Step, type StepContext } from './step.ts';
+import { abandonOrder, isOrderTooOld, proceed, retry, type Step, type StepContext } from './step.ts';
 
 const waitingForIssuance = 'the CA to issue the certificate';
 
@@ -20,7 +20,7 @@ export async function continueOrder(context: StepContext, order: Order): Promise
   const remote = parseOrder(response.body);
   if (remote.status === 'invalid') return abandonOrder(context, await explainFailure(context, order, remote.problem));
   if (remote.status === 'valid') return await publish(context, order, remote.certificateUrl);
-  if (certificate.orderStartedMs + orderAgeMsMax < call.now)
+  if (isOrderTooOld(context))
     return abandonOrder(context, `the order was abandoned after a day, while it waited for ${certificate.waitingFor}`);
   if (remote.status === 'ready') return await finalize(context, order, remote.finalizeUrl);
   const step = remote.status === 'pending' ? await advanceAuthorizations(context, order) : undefined;
@@ -77,8 +77,8 @@ async function publish(context: StepContext, order: Order, url: string): Promise
   const { chain, renewalId, ...summary } = checked;
   if (summary.notBeforeMs > call.now + clockSkewMsMax) {
     const waitingFor = `the start of the new certificate at ${formatTime(summary.notBeforeMs)}`;
-    const isLate = certificate.orderStartedMs + orderAgeMsMax < call.now;
-    return isLate ? abandonOrder(context, 'the new certificate is not valid yet') : retry(context, { waitingFor });
+    if (isOrderTooOld(context)) return abandonOrder(context, 'the new certificate is not valid yet');
+    return retry(context, { waitingFor });
   }
   const { name, names, keyType, rollbackIndex } = certificate;
   const version = { ...summary, version: (latest?.version ?? 0) + 1, publishedMs: call.now, isCompromised: false };

@@ -14,7 +14,7 @@ import type {
   Role,
   Version,
 } from '../facts.generated.ts';
-import { errorLengthMax, historyPeriodMs, stepRetryMsInitial, stepRetryMsMax } from '../limits.ts';
+import { errorLengthMax, historyPeriodMs, orderAgeMsMax, stepRetryMsInitial, stepRetryMsMax } from '../limits.ts';
 
 export type Step = Decision<PubliccaFact>;
 
@@ -54,8 +54,13 @@ export function abandonOrder(subject: Subject, reason: string): Step {
   return proceed(subject, { order: undefined, waitingFor: '', lastError: shorten(reason) });
 }
 
+export function isOrderTooOld({ call, certificate }: Subject): boolean {
+  return certificate.orderStartedMs + orderAgeMsMax < call.now;
+}
+
 /**
- * Records the failure of the CA or of a DNS server, and keeps the order.
+ * Records the failure of the CA or of a DNS server. It keeps the order unless that is too old, because a CA can fail for
+ * one order only.
  *
  * @throws The error, if it is not a `LockstepError`.
  */
@@ -70,7 +75,8 @@ export function recordFailure(context: StepContext, error: unknown): Step {
   // A CA's staging environment forgets its accounts when it is reset.
   if (error instanceof AcmeError && error.problemType === 'accountDoesNotExist')
     facts.push({ type: 'accountWritten', ...account, url: '' });
-  return retry(context, { lastError: shorten(error.message) }, ...facts);
+  const order = isOrderTooOld(context) ? undefined : context.certificate.order;
+  return retry(context, { order, lastError: shorten(error.message) }, ...facts);
 }
 
 export const shorten = (message: string): string => truncateText(message, 2 * errorLengthMax);
