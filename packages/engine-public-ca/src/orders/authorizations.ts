@@ -4,7 +4,7 @@ import { createResponseError, parseAuthorization, type RemoteAuthorization } fro
 import { findChallengeName, findNameServers, findServerWithoutValue } from '../dns/lookups.ts';
 import { isInZone } from '../dns/names.ts';
 import { addTxtValue } from '../dns/provider.ts';
-import type { Authorization, Order, TxtValue, Zone } from '../facts.generated.ts';
+import type { Authorization, Order, Role, TxtValue, Zone } from '../facts.generated.ts';
 import { authorizationsPerStepMax } from '../limits.ts';
 import { findZone } from '../records.ts';
 import { findEnclosingZone, toDnsProvider } from '../zones.ts';
@@ -51,6 +51,18 @@ export async function advanceAuthorizations(context: StepContext, order: Order):
   return proceed(context, { order: { ...order, authorizations }, answerMs, waitingFor, lastError: '' });
 }
 
+/** Reports whether the role still allows each name at which the order has a TXT value. */
+export function areTxtNamesAllowed(role: Role, { names, authorizations }: Order): boolean {
+  const challengeNames = names.map((name) => `_acme-challenge.${name.replace(/^\*\./, '')}`);
+  return authorizations.every(
+    ({ txt }) => txt === undefined || challengeNames.includes(txt.name) || isAllowedTarget(role, txt.name),
+  );
+}
+
+function isAllowedTarget({ allowedCnameDomains }: Role, name: string): boolean {
+  return allowedCnameDomains.some((allowed) => isInZone(name, allowed));
+}
+
 async function readAuthorization({ client }: StepContext, { url }: Authorization): Promise<RemoteAuthorization> {
   return parseAuthorization((await client.post('show an authorization', url)).body);
 }
@@ -84,7 +96,7 @@ async function locateChallenge({ call, role }: StepContext, domain: string): Pro
     if (zone?.provider === 'rfc2136' && zone.checkServers.length === 0) return [zone.server];
     return zone === undefined || zone.checkServers.length === 0 ? role.resolvers : zone.checkServers;
   });
-  if (name !== start && !role.allowedCnameDomains.some((allowed) => isInZone(name, allowed)))
+  if (name !== start && !isAllowedTarget(role, name))
     throw new LockstepError(
       'failed-precondition',
       `${start} is a CNAME for ${name}; an administrator can add that name to the allowed_cname_domains of role "${role.name}"`,

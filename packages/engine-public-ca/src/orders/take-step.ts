@@ -8,6 +8,7 @@ import { windowCheckMsDefault } from '../limits.ts';
 import { hasSameNames } from '../names.ts';
 import { findAccount, findCertificate, findIssued, findRole, readHistory, readVersionList } from '../records.ts';
 import { findNameProblem } from '../roles.ts';
+import { areTxtNamesAllowed } from './authorizations.ts';
 import { continueOrder } from './continue-order.ts';
 import { getHistoryId } from './order-history.ts';
 import { followRenewalWindow } from './renewal-window.ts';
@@ -53,6 +54,8 @@ async function chooseStep(context: StepContext): Promise<Step> {
   if (latest !== undefined && !isDue) return await followRenewalWindow(context, latest);
   if (order !== undefined && (!matchesDeclaration(order, certificate) || order.accountUrl !== account.url))
     return abandonOrder(context, '');
+  // The next order reports the CNAME, if it still exists.
+  if (order !== undefined && !areTxtNamesAllowed(role, order)) return abandonOrder(context, '');
   if (history.retryAfterMs > call.now)
     return retry(context, { waitingFor: 'the time that the CA has asked for', nextStepMs: history.retryAfterMs });
   if (order !== undefined) return await continueOrder(context, order);
