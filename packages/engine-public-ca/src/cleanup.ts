@@ -21,8 +21,8 @@ export async function removeUnusedTxtValue(call: Call, id: string): Promise<Deci
 }
 
 /**
- * Revokes the compromised versions of a certificate that have not expired. They can be from different CAs, so none waits
- * for another. Throws only if all of them fail.
+ * Revokes the compromised versions of a certificate that have not expired. They can be from different CAs, so none
+ * waits for another. Throws only if all of them fail.
  */
 export async function revokeVersions(call: Call, name: string): Promise<Decision<PubliccaFact>> {
   const outcomes = await Promise.allSettled(

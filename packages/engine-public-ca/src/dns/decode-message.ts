@@ -1,5 +1,5 @@
-// Decodes the parts of a DNS response that the engine uses, in linear time (RFC 1035, section 4.1). dns-packet's decoder
-// is not safe for a hostile server: it ignores the length of some records, and can then read the same bytes many times.
+// Decodes the parts of a DNS response that the engine uses, in linear time (RFC 1035, section 4.1). dns-packet's
+// decoder is not safe here: it ignores the length of some records, and can then read the same bytes many times.
 import { nameStepsMax, responseRecordsMax } from './limits.ts';
 
 export interface DnsRecord {

@@ -82,7 +82,8 @@ describe("the node's AWS credentials", () => {
 
 /**
  * Returns a response whose first record, an SSHFP with an unknown hash, makes dns-packet lose its offset. It would then
- * read each further record at offset 0, where the ID and `label` form a name, and an NSEC record with many types follows.
+ * read each further record at offset 0, where the ID and `label` form a name, and an NSEC record with many types
+ * follows.
  */
 function buildRepeatingResponse(): Buffer {
   const label = Buffer.alloc(33);

@@ -478,7 +478,8 @@ describe('rotate', () => {
   test('revokes the other versions while one cannot be revoked', async () => {
     const { ca, write, read, readStatus, run } = await createIssuedMount();
     // This stands for the certificate of a staging CA that has since been reset.
-    const unknown = new X509Certificate(String((await read('keys/shop/web'))['certificate'])).raw.toString('base64url');
+    const { certificate: first } = Object(await read('keys/shop/web'));
+    const unknown = new X509Certificate(first).raw.toString('base64url');
     ca.intercept = (_, { certificate }) => (certificate === unknown ? buildProblem(404, 'malformed') : undefined);
     await write('renew/shop/web');
     await run(minuteMs);

@@ -59,8 +59,8 @@ export function isOrderTooOld({ call, certificate }: Subject): boolean {
 }
 
 /**
- * Records the failure of the CA or of a DNS server. It keeps the order unless that is too old, because a CA can fail for
- * one order only.
+ * Records the failure of the CA or of a DNS server. It keeps the order unless that is too old, because a CA can fail
+ * for one order only.
  *
  * @throws The error, if it is not a `LockstepError`.
  */
