@@ -12,13 +12,14 @@ const mlDsaFactVersion = 14;
  */
 export function withMlDsaUpgradeCheck<Values>(
   handle: (call: Call, values: Values) => Decision<PkiFact> | Promise<Decision<PkiFact>>,
-): (call: Call, values: Values) => Promise<Decision<PkiFact>> {
-  return async (call, values) => {
+): typeof handle {
+  const check = async (call: Call, values: Values): Promise<Decision<PkiFact>> => {
     const decision = await handle(call, values);
-    if (call.factVersion < mlDsaFactVersion && decision.facts?.some((fact) => findKeyType(fact) === 'mldsa'))
+    if (decision.facts?.some((fact) => findKeyType(fact) === 'mldsa'))
       requireFactVersion(call, mlDsaFactVersion, 'an ML-DSA key');
     return decision;
   };
+  return (call, values) => (call.factVersion < mlDsaFactVersion ? check(call, values) : handle(call, values));
 }
 
 function findKeyType(fact: PkiFact): string | undefined {
