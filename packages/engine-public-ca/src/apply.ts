@@ -152,7 +152,7 @@ function updateTxtHolders(
     if (before.has(id) && after.has(id)) continue;
     const others = findTxtRecord(state, id)?.holders.filter((holder) => holder !== name) ?? [];
     const holders = after.has(id) ? [...others, name] : others;
-    state.put(txtPrefix + id, txtRecordCodec.encode({ txt, holders, isRemoved: false }));
+    state.put(txtPrefix + id, txtRecordCodec.encode({ txt, holders, isRemoved: false, changedMs: nowMs }));
     state.wake(txtPrefix + id, holders.length === 0 ? nowMs : undefined);
   }
 }

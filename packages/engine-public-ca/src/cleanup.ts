@@ -1,22 +1,30 @@
 // The timers that undo changes at the CA and in DNS. They outlive their certificate, and the server retries them.
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { assert } from '@lockstep/contract/errors';
+import { assert, LockstepError } from '@lockstep/contract/errors';
 import { AcmeClient } from './acme/client.ts';
 import { AcmeError } from './acme/responses.ts';
 import { removeTxtValue } from './dns/provider.ts';
 import type { IssuedCertificate, PubliccaFact } from './facts.generated.ts';
+import { txtRemovalMsMax } from './limits.ts';
 import { findAccount, findTxtRecord, findZone, readRevocationList } from './records.ts';
 import { toDnsProvider } from './zones.ts';
 
 /** The CRL reason code (RFC 5280, section 5.3.1). */
 const keyCompromise = 1;
 
-/** Removes a value that no order needs. A deleted zone has no credentials, so its values stay. */
+/**
+ * Removes a value that no order needs. It stays in DNS if its zone was deleted, and so has no credentials, or if the
+ * removal has failed for `txtRemovalMsMax`.
+ */
 export async function removeUnusedTxtValue(call: Call, id: string): Promise<Decision<PubliccaFact>> {
-  const { txt, holders = [] } = findTxtRecord(call.state, id) ?? {};
+  const { txt, holders = [], changedMs = 0 } = findTxtRecord(call.state, id) ?? {};
   if (txt === undefined || holders.length > 0) return { reply: {} };
   const zone = findZone(call.state, txt.zone);
-  if (zone !== undefined) await removeTxtValue(call, toDnsProvider(zone), txt.name, txt.value);
+  try {
+    if (zone !== undefined) await removeTxtValue(call, toDnsProvider(zone), txt.name, txt.value);
+  } catch (error) {
+    if (!(error instanceof LockstepError) || call.cluster.time().stableMs < changedMs + txtRemovalMsMax) throw error;
+  }
   return { facts: [{ type: 'txtValueRemoved', id }], reply: {} };
 }
 

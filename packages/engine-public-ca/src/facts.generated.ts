@@ -344,11 +344,14 @@ export interface TxtRecord {
   readonly holders: readonly string[];
   /** True after the first of the two removals. */
   readonly isRemoved: boolean;
+  /** When `holders` last changed, in milliseconds since the Unix epoch. */
+  readonly changedMs: number;
 }
 export const txtRecordCodec: wire.MessageCodec<TxtRecord> = wire.message({
   txt: wire.embed(1, txtValueCodec),
   holders: wire.repeatedText(2),
   isRemoved: wire.bool(3),
+  changedMs: wire.uint(4),
 });
 
 /** The retained versions of a certificate, oldest first. */

@@ -60,3 +60,5 @@ export const clockSkewMsMax: number = minuteMs;
 
 /** A TXT value is removed again after this time, by which any step that was still adding it has ended. */
 export const secondRemovalDelayMs: number = 2 * minuteMs;
+/** Time after which a failing removal of a TXT value is given up. The records would otherwise accumulate for ever. */
+export const txtRemovalMsMax: number = 7 * 24 * 60 * minuteMs;

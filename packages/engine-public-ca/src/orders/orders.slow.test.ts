@@ -3,6 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { buildSubjectAltName } from '@lockstep/x509/extensions';
 import { emptyAlternativeNames } from '@lockstep/x509/general-names';
 import { describe, expect, test } from 'vitest';
+import { txtPrefix } from '../keys.ts';
 import { createMount, dayMs, hourMs, minuteMs, shopNames, type TestMount } from '../mount.fixture.ts';
 import { buildProblem, type SimulatedCa } from '../simulated-ca.fixture.ts';
 import { simulatedZone } from '../simulated-dns.fixture.ts';
@@ -500,4 +501,18 @@ describe('rotate', () => {
     await run(dayMs);
     expect([count(ca, 'revoke'), ca.revoked.size, ca.orders.length]).toEqual([2, 1, 1]);
   });
+});
+
+test('forgets a TXT value after its zone has refused the removal for a week', async () => {
+  const { mount, write, run } = await createMount();
+  await write('zones/example.com', { tsig_secret: btoa('a wrong TSIG secret') });
+  await run(minuteMs);
+  await mount.request('delete', 'certificates/shop/web');
+  const countRecords = (): number => mount.state.entries().filter(([key]) => key.startsWith(txtPrefix)).length;
+  mount.advance(6 * dayMs);
+  await mount.runDue().catch(() => undefined);
+  expect(countRecords()).toBe(2);
+  mount.advance(dayMs);
+  await run(hourMs);
+  expect(countRecords()).toBe(0);
 });
