@@ -13,6 +13,8 @@ export type RolloutStatus = {
   /** The other hosts, by their last reports. */
   readonly updated: readonly string[];
   readonly waiting: readonly string[];
+  /** The silent hosts that lack the change, and have enrolled themselves. They do not keep the rollout in progress. */
+  readonly skipped?: readonly string[];
   /** False if there were too many hosts to read. */
   readonly has_all_hosts: boolean;
 };

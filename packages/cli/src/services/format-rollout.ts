@@ -1,12 +1,12 @@
 import { describeRolloutChange, listRolloutChanges } from '@lockstep/reports/rollout-changes';
 import type { RolloutStatus } from '@lockstep/reports/rollout-status';
-import { formatLines } from '../access/report-text.ts';
+import { formatCount, formatLines } from '../access/report-text.ts';
 
 const namedHostsMax = 10;
 
 /** Formats a rollout's state, what it changes, and how to end a halt. */
 export function formatRollout(name: string, rollout: RolloutStatus): string {
-  const { state, halt } = rollout;
+  const { state, halt, skipped = [] } = rollout;
   if (state === 'none')
     return formatLines([
       `${name} has no rollout, because no agent delivers it with a reload command. Its changes get no trial.`,
@@ -28,6 +28,10 @@ export function formatRollout(name: string, rollout: RolloutStatus): string {
     formatHosts('Updated: ', rollout.updated),
     formatHosts('Updating:', rollout.updating),
     formatHosts('Waiting: ', rollout.waiting),
+    formatHosts('Skipped: ', skipped),
+    skipped.length === 0
+      ? ''
+      : `The rollout does not wait for ${formatCount(skipped.length, 'silent host')}. A skipped host that still runs has the earlier values until it reports again.`,
     rollout.has_all_hosts ? '' : 'Not all hosts were read, so others may be waiting.',
     halt === null && rollout.updating.length === 0 && rollout.waiting.length > 0
       ? `If a host keeps waiting for over a minute, its agent may be down or unable to read a secret. See lockstep service status ${name}`

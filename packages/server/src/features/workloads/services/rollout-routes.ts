@@ -56,7 +56,7 @@ export function createRolloutRoutes(runtime: Runtime): readonly Route<ServiceFac
           requireServiceCapability(runtime, call, name, 'read');
           const context = createServiceContext(runtime, call, name);
           const hosts = await listGroupHosts(context);
-          return { reply: { data: formatRollout(openRollout(context), hosts) } };
+          return { reply: { data: formatRollout(context, openRollout(context), hosts) } };
         }),
     }),
     route.harmless({
@@ -100,7 +100,7 @@ async function skipSlots(runtime: Runtime, call: Call, name: string): Promise<De
   const hosts = await runtime.withoutTracking(() => listGroupHosts(context));
   const rollout = openRollout(context);
   rollout.skipSlots();
-  const reply = { data: formatRollout(rollout, hosts) };
+  const reply = { data: formatRollout(context, rollout, hosts) };
   if (!rollout.isUsed) return { reply };
   // Without hosts, each later change would wait forever. The next host to ask starts with the newest revision.
   const facts: readonly ServiceFact[] =

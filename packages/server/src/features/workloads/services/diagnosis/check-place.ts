@@ -1,7 +1,7 @@
 // Checks that something runs where the service is declared, and what the agents there report.
 import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import { formatAge } from '@lockstep/service/format-age';
-import { agentStoppedError } from '@lockstep/service/names';
+import { agentStoppedError, getEnrollmentRulePath } from '@lockstep/service/names';
 import { getLoginMount } from '@lockstep/service/places';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { ServiceContext } from './context.ts';
@@ -54,7 +54,12 @@ function checkGroup({ runtime, service, call }: ServiceContext, group: string, h
       'ask a security engineer, who can run lockstep contain status',
     );
   if (revoked.length > 0)
-    return conclude(`the login was revoked: ${nameHosts(revoked)}`, `lockstep host remove HOST, then ${invite}`);
+    return conclude(
+      `the login was revoked: ${nameHosts(revoked)}`,
+      revoked.every(isSelfEnrolled)
+        ? `a running agent enrolls again by itself; ${adviseOnGoneHosts(group, revoked)}`
+        : `lockstep host remove HOST, then ${invite}`,
+    );
   if (disabled.length > 0)
     return conclude(`the entity is disabled: ${nameHosts(disabled)}`, 'an operator must enable it, or remove the host');
   if (silent.length > 0 && runtime.features.areHostsReconnecting())
@@ -62,7 +67,7 @@ function checkGroup({ runtime, service, call }: ServiceContext, group: string, h
   if (silent.length > 0)
     return conclude(
       `no report for ${formatReportAge(silent, call.now)}: ${nameHosts(silent)}`,
-      'run lockstep agent status on each host, or lockstep host remove for one that is gone',
+      `run lockstep agent status on each host; ${adviseOnGoneHosts(group, silent)}`,
     );
   const unchecked = working.filter(({ report }) => report?.ready === true && report.healthy !== true);
   const note = unchecked.length === 0 ? '' : `; delivered without a health check on ${nameHosts(unchecked)}`;
@@ -77,6 +82,17 @@ function checkGroup({ runtime, service, call }: ServiceContext, group: string, h
     'no agent in the group names the service',
     `add ${service.name} under "services" in the agent's file on a host, and reload the agent`,
   );
+}
+
+function isSelfEnrolled(host: GroupHost): boolean {
+  return host.self_enrolled === true;
+}
+
+/** A removal by hand would bar the name of a machine that has enrolled itself. */
+function adviseOnGoneHosts(group: string, hosts: readonly GroupHost[]): string {
+  if (!hosts.some(isSelfEnrolled)) return 'if a host is gone, run lockstep host remove';
+  const advice = `if a host is gone, leave it to remove_after in ${getEnrollmentRulePath(group)}`;
+  return hosts.every(isSelfEnrolled) ? advice : `${advice}, or run lockstep host remove if it was invited`;
 }
 
 /** Returns the age of the oldest report. */
@@ -95,7 +111,7 @@ export function checkAgents(context: ServiceContext, hosts: readonly GroupHost[]
     const finding = host.state === 'enrolled' ? diagnoseAgent(context, host) : undefined;
     return finding === undefined ? [] : { host, finding };
   });
-  const steps = [...Map.groupBy(problems, ({ finding }) => finding.message).values()]
+  const steps = [...Map.groupBy(problems, ({ finding }) => finding.message + finding.next_step).values()]
     .flatMap((same): readonly ServiceCheckStep[] => {
       const affected = same.map(({ host }) => host);
       return same.slice(0, 1).map(({ finding }) => ({
@@ -111,13 +127,11 @@ export function checkAgents(context: ServiceContext, hosts: readonly GroupHost[]
   return [...steps.slice(0, namedHostsMax), { kind: 'place', subject: 'other hosts', ...rest }];
 }
 
-function diagnoseAgent(
-  { service: { version, updatedMs } }: ServiceContext,
-  { report, contactMs, hasEarlierSecret }: GroupHost,
-): Finding | undefined {
+function diagnoseAgent({ service: { version, updatedMs } }: ServiceContext, host: GroupHost): Finding | undefined {
+  const { group, report, contactMs, hasEarlierSecret } = host;
   if (report === undefined) return undefined;
   if (report.error === agentStoppedError)
-    return fail(agentStoppedError, 'start the agent, or run lockstep host remove if the host is gone');
+    return fail(agentStoppedError, `start the agent; ${adviseOnGoneHosts(group, [host])}`);
   const nextStep = 'a running agent retries by itself; if this remains, run lockstep agent status on the host';
   // An error that was reported after the change counts, because it may be why the agent lacks the new version.
   if (report.version < version && contactMs <= updatedMs)

@@ -15,11 +15,20 @@ export function listParticipants(hosts: readonly GroupHost[]): readonly GroupHos
   return hosts.filter(({ state, report }) => report?.revision !== undefined && ['enrolled', 'silent'].includes(state));
 }
 
-export function formatRollout(rollout: Rollout, hosts: BoundedList<GroupHost>): RolloutStatus {
+export function formatRollout(
+  { runtime }: ServiceContext,
+  rollout: Rollout,
+  hosts: BoundedList<GroupHost>,
+): RolloutStatus {
   const { newest, updating } = rollout;
   const others = listParticipants(hosts.items).filter(({ name }) => !updating.includes(name));
-  const { updated = [], waiting = [] } = Object.groupBy(others, ({ report, hasEarlierSecret }) =>
-    report?.revision === newest.id && !hasEarlierSecret ? 'updated' : 'waiting',
+  const { updated = [], outdated = [] } = Object.groupBy(others, ({ report, hasEarlierSecret }) =>
+    report?.revision === newest.id && !hasEarlierSecret ? 'updated' : 'outdated',
+  );
+  // An autoscaler has probably ended a silent machine, unless an outage explains the silence.
+  const canSkip = updated.some(({ state }) => state === 'enrolled') && !runtime.features.areHostsReconnecting();
+  const { skipped = [], waiting = [] } = Object.groupBy(outdated, (host) =>
+    canSkip && host.state === 'silent' && host.self_enrolled === true ? 'skipped' : 'waiting',
   );
   const halt = newest.haltedHost === '' ? null : { host: newest.haltedHost, reason: newest.haltReason };
   const isOpen = !newest.isGood || updating.length + waiting.length > 0;
@@ -32,6 +41,7 @@ export function formatRollout(rollout: Rollout, hosts: BoundedList<GroupHost>): 
     updating,
     updated: updated.map(({ name }) => name),
     waiting: waiting.map(({ name }) => name),
+    ...(skipped.length > 0 && { skipped: skipped.map(({ name }) => name) }),
     has_all_hosts: hosts.isComplete,
   };
 }
@@ -40,7 +50,7 @@ export function formatRollout(rollout: Rollout, hosts: BoundedList<GroupHost>): 
 export function checkRollout(context: ServiceContext, hosts: BoundedList<GroupHost>): readonly ServiceCheckStep[] {
   const { name, definition } = context.service;
   if (!('hosts' in definition.runs_on)) return [];
-  const { state, halt } = formatRollout(openRollout(context), hosts);
+  const { state, halt } = formatRollout(context, openRollout(context), hosts);
   const step = { kind: 'rollout', subject: name } as const;
   const command = `lockstep service rollout ${name}`;
   if (halt !== null) {

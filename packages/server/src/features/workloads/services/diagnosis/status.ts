@@ -54,7 +54,7 @@ export async function reportStatus(
     notes.add('The access inventory has a gap in the last day, so an instance may have received more than is listed.');
   const denials = formatDenials(context, members.denials, hosts.items, notes);
   const instances = all.slice(0, reportedInstancesMax);
-  const rollout = 'hosts' in place ? { rollout: formatRollout(openRollout(context), hosts) } : {};
+  const rollout = 'hosts' in place ? { rollout: formatRollout(context, openRollout(context), hosts) } : {};
   return {
     name: service.name,
     version: service.version,
