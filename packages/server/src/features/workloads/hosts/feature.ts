@@ -23,9 +23,9 @@ export const hostsFeature: Feature<{ readonly outages: OutageMonitor; readonly c
   },
   records: [{ mount: 'identity', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' }],
   edges: [hostEdges, workingHostEdges, enrollmentEdges],
-  routes: ({ runtime, consensus, contacts }) => {
+  routes: ({ runtime, consensus, contacts, log }) => {
     const openGroup: OpenGroup = (call, group) => openHostGroup(runtime, call, group);
-    const store = withHostTimers(runtime, identity, openGroup);
+    const store = withHostTimers(runtime, identity, openGroup, log.named('auth'));
     return [
       { mount: 'identity', path: 'identity/', engine: store, isNamespaced: true },
       { mount: 'identity', engine: createHostRoutes(runtime, { consensus, openGroup, contacts }), isNamespaced: true },

@@ -1,7 +1,13 @@
 // START HERE: the routes under `sys/hosts`. A host is an entity with a secret ID of its group's AppRole.
 import { type IdentityFact, identityFacts, type StoredHost } from '@lockstep/auth/identity/facts.generated';
 import { groupHostCountPrefix, hostPrefix, silenceCheckPrefix } from '@lockstep/auth/identity/hosts/records';
-import { type Call, createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
+import {
+  type Call,
+  createRouteFactory,
+  type EncodedDecision,
+  type Engine,
+  type Route,
+} from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import { integerField, objectField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
@@ -12,18 +18,19 @@ import { nameLengthMax } from '@lockstep/service/limits';
 import { requireName } from '@lockstep/service/names';
 import { listInvitationMembers } from '../../../request/proven-members.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
+import type { Logger } from '../../../telemetry/log.ts';
 import type { ContactWriter } from './contact-writer.ts';
 import { allowHost, listBarredHosts } from './enrollment/barred-hosts.ts';
 import { enrollMachine } from './enrollment/enroll-machine.ts';
 import { createRuleRoutes } from './enrollment/rule-routes.ts';
-import { checkSilentHosts } from './enrollment/silent-hosts.ts';
+import { checkSilentHosts, logSilentHostRemovals } from './enrollment/silent-hosts.ts';
 import type { OpenGroup } from './group-requests.ts';
 import { requireHostName } from './host-name.ts';
 import { reportFields, requireCallingHost, storeReport } from './host-reports.ts';
 import { inviteHost } from './invite-host.ts';
 import { hostNameLengthMax, hostsPerPageMax } from './limits.ts';
 import { listHosts } from './read-hosts.ts';
-import { expireInvitation, releaseEmptyGroup, removeHost } from './remove-host.ts';
+import { expireInvitation, releaseEmptyGroup, type Removal, removeHost } from './remove-host.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 export interface HostRouteDependencies {
@@ -162,7 +169,7 @@ function createSelfRoutes(runtime: Runtime, deps: HostRouteDependencies): readon
  * Adds the timers of invitations, groups and rules to the identity engine, because only one engine can run a mount's
  * timers.
  */
-export function withHostTimers(runtime: Runtime, identity: Engine, openGroup: OpenGroup): Engine {
+export function withHostTimers(runtime: Runtime, identity: Engine, openGroup: OpenGroup, log: Logger): Engine {
   const { due } = identity;
   assert(due !== undefined, 'the identity engine has timers');
   return {
@@ -178,11 +185,20 @@ export function withHostTimers(runtime: Runtime, identity: Engine, openGroup: Op
           parentFacts: await releaseEmptyGroup(call, key.slice(groupHostCountPrefix.length), openGroup),
           reply: {},
         };
-      if (!key.startsWith(hostPrefix) && !key.startsWith(silenceCheckPrefix)) return await due(call, key);
-      const { facts, parentFacts } = key.startsWith(hostPrefix)
-        ? await expireInvitation(runtime, call, key.slice(hostPrefix.length), openGroup)
-        : await checkSilentHosts(runtime, call, key.slice(silenceCheckPrefix.length));
-      return { facts: facts.map((fact) => identityFacts.encode(fact)), parentFacts, reply: {} };
+      if (key.startsWith(hostPrefix))
+        return encodeRemoval(await expireInvitation(runtime, call, key.slice(hostPrefix.length), openGroup));
+      if (!key.startsWith(silenceCheckPrefix)) return await due(call, key);
+      const { removed = [], ...removal } = await checkSilentHosts(runtime, call, key.slice(silenceCheckPrefix.length));
+      if (removed.length === 0) return encodeRemoval(removal);
+      const effect = (): Promise<EncodedDecision> => {
+        logSilentHostRemovals(log, call, removed);
+        return Promise.resolve({ reply: {} });
+      };
+      return { ...encodeRemoval(removal), effect };
     },
   };
+}
+
+function encodeRemoval({ facts, parentFacts }: Removal): EncodedDecision {
+  return { facts: facts.map((fact) => identityFacts.encode(fact)), parentFacts, reply: {} };
 }

@@ -12,15 +12,20 @@ import { scanKeys } from '@lockstep/contract/scan-keys';
 import { getScanState } from '../../../../background/credential-scans.ts';
 import type { StateReader } from '../../../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../../../request/scope.ts';
+import type { Logger } from '../../../../telemetry/log.ts';
 import { generalSilenceMs, removalsPerCheckMax, silenceChecks } from '../limits.ts';
 import { isHostDisabled, isHostSilent, readHostState } from '../read-hosts.ts';
 import { buildBundleReportDeletions, buildRemoval, type Removal } from '../remove-host.ts';
+
+interface SilenceRemoval extends Removal {
+  readonly removed?: readonly StoredHost[];
+}
 
 /**
  * Handles a group's timer, and sets it again. It removes a host only after a streak of punctual checks, which shows
  * that the cluster has been committing writes. An outage, a seal, a restore and a step of the clock end the streak.
  */
-export async function checkSilentHosts(runtime: StateReader, call: Call, group: string): Promise<Removal> {
+export async function checkSilentHosts(runtime: StateReader, call: Call, group: string): Promise<SilenceRemoval> {
   const { removeAfterSeconds = 0 } = readEnrollmentRule(call.state, group) ?? {};
   if (removeAfterSeconds === 0) return { facts: [], parentFacts: [] };
   const { now } = call;
@@ -60,7 +65,15 @@ export async function checkSilentHosts(runtime: StateReader, call: Call, group: 
   return {
     facts: [...removals.flatMap(({ facts }) => facts), schedule(nextMs, streak + 1)],
     parentFacts: [...removals.flatMap(({ parentFacts }) => parentFacts), ...deletions],
+    removed,
   };
+}
+
+/** Call it after the commit. No request causes these removals, so the audit log lacks them. */
+export function logSilentHostRemovals(log: Logger, call: Call, hosts: readonly StoredHost[]): void {
+  const namespace = getCallScope(call).path;
+  for (const { name, group, contactMs } of hosts)
+    log.info('silent-host-removed', { namespace, group, host: name, last_contact: new Date(contactMs).toISOString() });
 }
 
 /** Returns the number of checks that precede this one without an interruption. */
