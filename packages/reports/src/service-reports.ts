@@ -275,6 +275,8 @@ export type EnrolledHost = {
   readonly state: 'invited' | 'unreported' | 'enrolled' | 'silent' | 'contained' | 'revoked' | 'disabled';
   /** True if the machine has enrolled itself. Absent for an invited host. */
   readonly self_enrolled?: boolean | undefined;
+  /** True if the host has used over half of its ten enrollments, as when machines share a name. Otherwise absent. */
+  readonly enrolls_often?: boolean | undefined;
   readonly agent_version: string;
   /** Exact to a minute. */
   readonly last_contact_time: string | null;

@@ -11,14 +11,15 @@ import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatPrintable } from '../output.ts';
 import { readServiceHealth, summarizeHealth } from '../services/health.ts';
-import { listHosts, listServices } from '../services/requests.ts';
+import { listServices } from '../services/requests.ts';
+import { checkHosts } from './hosts.ts';
 
 /** One change of a group or a role can affect hundreds of services. */
 const reportedServicesMax = 10;
 
 /**
  * Reports the worst of the services that the token can see, in all namespaces.
- * For the root namespace, also reports silent hosts, and owners without a record.
+ * For the root namespace, also reports the problems of hosts, and owners without a record.
  */
 export async function checkServices(api: ApiClient): Promise<readonly HealthFinding[]> {
   try {
@@ -41,23 +42,6 @@ function checkOwners(services: readonly ServiceSummary[]): readonly HealthFindin
   const message = `only sudo can change the services of ${formatCount(owners.length, 'owner')} without a record, such as ${owners[0]}`;
   const nextStep = `list the allowed places in ${getOwnerRecordPath(owners[0])}; see docs/services/prepare.md`;
   return [createWarningFinding(formatPrintable(message), formatPrintable(nextStep))];
-}
-
-async function checkHosts(api: ApiClient): Promise<readonly HealthFinding[]> {
-  const hosts = await listHosts(api).catch((error: unknown) => {
-    if (!(error instanceof CliError) || error.status !== 403) throw error;
-  });
-  if (hosts === undefined)
-    return [createWarningFinding('the hosts were not checked', 'allow the token to read sys/hosts')];
-  const problems = [
-    ['silent', 'stopped reporting', 'lockstep host list'],
-    ['unreported', 'logged in without completing the enrollment', 'lockstep contain --dry-run host:NAME'],
-  ] as const;
-  return problems.flatMap(([state, problem, nextStep]) => {
-    const found = hosts.filter((host) => host.state === state);
-    const message = `${formatCount(found.length, 'host')} ${problem}, such as ${found[0]?.name}`;
-    return found.length === 0 ? [] : [createWarningFinding(formatPrintable(message), nextStep)];
-  });
 }
 
 function diagnoseHealth(health: ServiceHealth): readonly HealthFinding[] {

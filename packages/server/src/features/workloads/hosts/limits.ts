@@ -45,6 +45,8 @@ export const listedNamesMax = 20_000;
  * 32 days, and one machine must not use up the room of its group.
  */
 export const enrollmentRate = { intervalMs: 600_000, burst: 10 } as const;
+/** A host enrolls often once it has used more than this many of that burst. A few reboots stay below it. */
+export const usualEnrollmentsMax = 5;
 /** Maximum reports of a trust bundle that a host's removal deletes in each mount. An agent has one. Others expire. */
 export const bundleReportsPerHostMax = 4;
 

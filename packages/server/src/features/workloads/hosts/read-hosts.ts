@@ -20,7 +20,7 @@ import { getCallScope, type Scope } from '../../../request/scope.ts';
 import { getScanState } from '../../../background/credential-scans.ts';
 import { getStore } from '../../access/containment/store.ts';
 import { isReportRestored } from './host-reports.ts';
-import { hostSilenceMs } from './limits.ts';
+import { enrollmentRate, hostSilenceMs, usualEnrollmentsMax } from './limits.ts';
 import { hasSecretId } from './secret-ids.ts';
 
 type Reader = Pick<StateReader, 'state'>;
@@ -82,12 +82,14 @@ export function formatHost(runtime: ReportReader, scope: Scope, stored: StoredHo
   const report = readReport(runtime, scope, stored);
   const state = readHostState(runtime, scope, stored);
   const isSilent = isHostSilent(runtime, stored, nowMs);
+  const enrollsOften = stored.nextEnrollmentMs - nowMs > usualEnrollmentsMax * enrollmentRate.intervalMs;
   return {
     name: stored.name,
     group: stored.group,
     entity_id: findHostEntityId(getScanState(runtime, scope.mounts.identity), stored),
     state: state === 'enrolled' && isSilent ? 'silent' : state,
     ...(stored.machineId !== '' && { self_enrolled: true }),
+    ...(enrollsOften && { enrolls_often: true }),
     last_contact_time: stored.contactMs === 0 ? null : new Date(stored.contactMs).toISOString(),
     agent_version: report.agent_version,
     services: report.services.map(({ healthy, ...service }) => {
