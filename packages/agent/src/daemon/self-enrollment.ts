@@ -5,6 +5,7 @@ import { requireText } from '@lockstep/client/rotation/responses';
 import { Secret } from '@lockstep/contract/secret';
 import { getEnrollmentPath } from '@lockstep/service/names';
 import { buildLoginFields, type LoginMethod } from '../login/login-methods.ts';
+import { refusedLoginHint } from '../login/session.ts';
 import type { AgentContext } from '../workload/context.ts';
 
 /** The JSON form of an enrollment. */
@@ -84,8 +85,12 @@ export class SelfEnrollment {
   async #enroll(options: RequestOptions): Promise<Outcome> {
     const { group, proof, onEnrolled } = this.#options;
     const outcome = await this.#send({ login: await buildLoginFields(proof) }, options);
-    if (outcome.kind !== 'applied')
-      return { ...outcome, message: `cannot enroll in the host group "${group}": ${outcome.message}` };
+    if (outcome.kind !== 'applied') {
+      // The errors of the rule have other codes, and name their next step.
+      const isLoginRefused = outcome.kind === 'refused' && ['denied', 'invalid-input'].includes(outcome.code);
+      const hint = isLoginRefused ? `; ${refusedLoginHint}` : '';
+      return { ...outcome, message: `cannot enroll in the host group "${group}": ${outcome.message}${hint}` };
+    }
     const { data } = outcome;
     const hasReplaced = this.#credentials !== undefined;
     const secretId = Secret.fromText(requireText(data, 'secret_id'));

@@ -37,6 +37,8 @@ export interface SessionOptions extends BackgroundOptions, Pick<LoginConfig, 'on
   readonly mayQueue?: boolean | undefined;
 }
 
+export const refusedLoginHint = 'to see why, run lockstep auth explain as an operator';
+
 export interface Session extends AuthenticatedClient {
   /**
    * Returns whether the token has `num_uses`. Each lookup of it or of a lease takes a use, and the last use ends its
@@ -126,7 +128,7 @@ export function openSession(client: Client, options: SessionOptions): Session {
 function explainFailedLogin(
   outcome: Exclude<Outcome, { readonly kind: 'applied' }>,
   data: JsonObject,
-  hint = 'to see why, run lockstep auth explain as an operator',
+  hint = refusedLoginHint,
 ): string {
   const { message } = outcome;
   if (outcome.kind !== 'refused' || (outcome.code !== 'denied' && outcome.code !== 'invalid-input')) return message;

@@ -4,8 +4,16 @@ import { formatCount, formatLines } from '../access/report-text.ts';
 
 const namedHostsMax = 10;
 
-/** Formats a rollout's state, what it changes, and how to end a halt. */
-export function formatRollout(name: string, rollout: RolloutStatus): string {
+/**
+ * Formats a rollout's state, what it changes, and how to end a halt.
+ *
+ * @param hostDetails - Where the reader finds the state of each host.
+ */
+export function formatRollout(
+  name: string,
+  rollout: RolloutStatus,
+  hostDetails = `lockstep service status ${name}`,
+): string {
   const { state, halt, skipped = [] } = rollout;
   if (state === 'none')
     return formatLines([
@@ -26,7 +34,10 @@ export function formatRollout(name: string, rollout: RolloutStatus): string {
     halt === null ? '' : `Failed:   ${halt.host}: ${halt.reason}`,
     ...changes.map((change) => `Change:   ${describeRolloutChange(change)}`),
     formatHosts('Updated: ', rollout.updated),
-    formatHosts('Updating:', rollout.updating),
+    formatHosts(
+      'Updating:',
+      rollout.updating.filter((host) => host !== halt?.host),
+    ),
     formatHosts('Waiting: ', rollout.waiting),
     formatHosts('Skipped: ', skipped),
     skipped.length === 0
@@ -34,7 +45,7 @@ export function formatRollout(name: string, rollout: RolloutStatus): string {
       : `The rollout does not wait for ${formatCount(skipped.length, 'silent host')}. A skipped host that still runs has the earlier values until it reports again.`,
     rollout.has_all_hosts ? '' : 'Not all hosts were read, so others may be waiting.',
     halt === null && rollout.updating.length === 0 && rollout.waiting.length > 0
-      ? `If a host keeps waiting for over a minute, its agent may be down or unable to read a secret. See lockstep service status ${name}`
+      ? `If a host keeps waiting for over a minute, its agent may be down or unable to read a secret. See ${hostDetails}`
       : '',
     ...(halt === null ? [] : remedies),
   ]);

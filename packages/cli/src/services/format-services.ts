@@ -111,7 +111,9 @@ export function formatStatus({
   ];
   return [
     formatLines([`${name} is at version ${version}, and holds ${held}.`]),
-    rollout?.state === 'halted' || rollout?.state === 'in-progress' ? `\n${formatRollout(name, rollout)}` : '',
+    rollout?.state === 'halted' || rollout?.state === 'in-progress'
+      ? `\n${formatRollout(name, rollout, 'the instances below.')}`
+      : '',
     formatSection('Instances', toPage(instances), columns, listDetails) ||
       `\n${formatLines([`No instance has been seen. To find out why: lockstep service check ${name}`])}`,
     formatSection('Recent denials', toPage(denials), {

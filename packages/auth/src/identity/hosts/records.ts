@@ -50,6 +50,11 @@ export function findBarringGroup(state: Pick<ReadableState, 'get'>, name: string
   return stored && Buffer.from(stored).toString();
 }
 
+/** A removal by hand bars a host's name, unless the host was invited to a group without an enrollment rule. */
+export function isBarredByRemoval(state: Pick<ReadableState, 'get'>, host: StoredHost): boolean {
+  return host.machineId !== '' || readEnrollmentRule(state, host.group) !== undefined;
+}
+
 export function countGroupHosts(state: Pick<ReadableState, 'get'>, group: string): number {
   return readCounter(state.get(groupHostCountKey(group)));
 }

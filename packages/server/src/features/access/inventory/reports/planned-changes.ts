@@ -2,7 +2,7 @@
 // overlay. Other handlers may call external systems or need secret fields, so their effects are derived from the
 // declarations of their routes.
 import { isDeepStrictEqual } from 'node:util';
-import { readEnrollmentRule, readHost } from '@lockstep/auth/identity/hosts/records';
+import { isBarredByRemoval, readEnrollmentRule, readHost } from '@lockstep/auth/identity/hosts/records';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import { listField, parseBoolean } from '@lockstep/contract/fields';
 import type { RouteDeclaration } from '@lockstep/contract/inventory';
@@ -161,10 +161,18 @@ function isUnknownField({ mount: { engine }, match: { route }, path }: RoutedCha
   return !(engine.vaultFields ?? []).some((rule) => rule.fields.includes(name) && rule.path.test(path));
 }
 
-function addHostRemoval({ runtime }: ReportContext, plan: Plan, { scope, match, fields, index }: RoutedChange): void {
+function addHostRemoval(
+  { runtime, notes }: ReportContext,
+  plan: Plan,
+  { scope, match, fields, index }: RoutedChange,
+): void {
   const name = typeof fields['name'] === 'string' ? fields['name'] : '';
-  if (readHost(runtime.state(scope.mounts.identity), name)?.group !== match.parameters['group'])
+  const state = runtime.state(scope.mounts.identity);
+  const host = readHost(state, name);
+  if (host === undefined || host.group !== match.parameters['group'])
     throwUnevaluated('the host group has no such host');
+  if (isBarredByRemoval(state, host))
+    notes.add(`The removal bars ${name}: no machine can enroll itself under that name until lockstep host allow.`);
   plan.removedHosts.set(getNodeKey({ kind: 'host', scope, name }), index);
 }
 

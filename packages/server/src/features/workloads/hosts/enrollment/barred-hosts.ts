@@ -1,7 +1,7 @@
 // A host that is removed by hand is barred: its name cannot enroll itself until an administrator allows that.
 // The record lasts for ever, but a restore can lose it. A retirement, which survives a restore, repeats it for 32 days.
 import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
-import { barredHostPrefix, findBarringGroup, readEnrollmentRule } from '@lockstep/auth/identity/hosts/records';
+import { barredHostPrefix, findBarringGroup, isBarredByRemoval } from '@lockstep/auth/identity/hosts/records';
 import { buildRetirementDeletion, findRetirement, readRetirement } from '@lockstep/auth/token/containment/retirements';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
@@ -18,14 +18,14 @@ import { listedNamesMax } from '../limits.ts';
 
 type NamedHost = Pick<StoredHost, 'group' | 'name'>;
 
-/** Bars a host, unless it was invited to a group without an enrollment rule. */
+/** Bars a host, if {@link isBarredByRemoval} holds. */
 export function buildBar(
   runtime: StateReader,
   call: Call,
   stored: StoredHost,
 ): { readonly facts: readonly IdentityFact[]; readonly parentFacts: readonly ParentFact[] } {
-  const { group, name, machineId } = stored;
-  if (machineId === '' && readEnrollmentRule(call.state, group) === undefined) return { facts: [], parentFacts: [] };
+  const { group, name } = stored;
+  if (!isBarredByRemoval(call.state, stored)) return { facts: [], parentFacts: [] };
   const principal = deriveBarPrincipal(call, stored);
   const team = { kind: 'host group', name: group } as const;
   return {
@@ -55,7 +55,7 @@ export function allowHost(runtime: StateReader, call: Call, host: NamedHost): De
   if (!isRecorded && retirement === undefined)
     throw new LockstepError(
       'not-found',
-      `host group "${group}" has no barred host "${name}"; see lockstep host list --barred, or lockstep contain list`,
+      `host group "${group}" has no barred host "${name}"; see lockstep host list --barred, or lockstep contain status`,
     );
   return {
     facts: isRecorded ? [{ type: 'hostAllowed', name }] : [],
