@@ -238,5 +238,8 @@ function getAcceptedTypes({ type, format, items }: JsonObject): JsonObject {
     object: 'object',
   };
   const accepted = format === 'duration' ? ['string', 'number'] : (types[formatValue(type)] ?? ['string', 'number']);
-  return { type: accepted, ...(items === undefined ? {} : { items }) };
+  return {
+    type: accepted,
+    ...(items === undefined ? {} : { items: { anyOf: [items, { $ref: '#/definitions/reference' }] } }),
+  };
 }

@@ -43,7 +43,7 @@ export function resolveFieldValues(
   const hidden = new Set<string>();
   const unresolved = new Map<string, CliError>();
   const entries = Object.entries(input).map(([name, value]) => {
-    const found = isJsonObject(value) ? resolveReference(name, value, context) : undefined;
+    const found = resolveField(name, value, context);
     if (found !== undefined) hidden.add(name);
     if (!(found instanceof CliError)) return [name, found ?? value ?? null];
     unresolved.set(name, found);
@@ -51,6 +51,23 @@ export function resolveFieldValues(
     return [name, '(unavailable)'];
   });
   return { data: Object.fromEntries(entries), hidden, unresolved };
+}
+
+/** Returns undefined if the value has no reference. A secret's list is data, so its items are not resolved. */
+function resolveField(name: string, value: Json | undefined, context: ValueContext): Json | CliError | undefined {
+  if (isJsonObject(value)) return resolveReference(name, value, context);
+  if (!Array.isArray(value) || context.isSecret) return undefined;
+  const items: Json[] = [];
+  let hasReference = false;
+  for (const item of value) {
+    if (isJsonObject(item) && 'generate' in item)
+      throw createLocalError(`${context.place}: an item of ${name} must be a value, { env: NAME } or { file: PATH }`);
+    const found = isJsonObject(item) ? resolveReference(name, item, context) : undefined;
+    if (found instanceof CliError) return found;
+    hasReference ||= found !== undefined;
+    items.push(found ?? item);
+  }
+  return hasReference ? items : undefined;
 }
 
 function readReferencedFile({ readText }: EnvAndFileReferenceSources, file: string, place: string): string | CliError {
