@@ -67,6 +67,8 @@ test('removes silent hosts with their records and bundle reports, and spares tho
   expect((await root.send('LIST', 'identity/entity/name'))['data']).toEqual({ keys: kept.map((one) => `host-${one}`) });
   expect(await root.read('spiffe/rotation', 'data.reporter_count')).toBe(1);
   expect(await gone.client.status('GET', 'sys/hosts/self')).toBe(403);
+  expect(node.logged.match(/"silent-host-removed"/g)).toHaveLength(36);
+  expect(node.logged).toMatch(/"silent-host-removed".*"group":"web","host":"gone","last_contact":"2/);
   await (await addHost(node, 'gone')).report();
 });
 
@@ -222,6 +224,8 @@ test('an agent enrolls from its image, keeps that over a restart, and enrolls ag
 
   await machine.startAgent();
   await expect.poll(() => machine.logged.join()).toContain('instance-token');
+  writeFileSync(jwtFile, platform.sign('i-1', 'another pool'));
+  await expect.poll(() => machine.logged.join()).toMatch(/cannot enroll .*pool.*lockstep auth explain/);
   writeFileSync(jwtFile, platform.sign('i-1'));
   await waitForService(machine, 'orders', isReady);
   expect(machine.read('run/orders/env')).toContain('hunter2');
@@ -234,6 +238,7 @@ test('an agent enrolls from its image, keeps that over a restart, and enrolls ag
 
   expect((await runLockstep(node, 'host remove --yes i-1')).out).toContain('lockstep host allow i-1');
   await expect.poll(() => machine.logged.join()).toContain('lockstep host allow --group web i-1');
+  expect(machine.logged.join('\n')).not.toMatch(/host allow.*auth explain/);
   expect(machine.read('run/orders/env')).toContain('hunter2');
   expect((await runLockstep(node, 'host list --barred')).out).toMatch(/i-1 +web/);
   expect(await runLockstep(node, 'host allow i-1')).toMatchObject({ code: 0 });

@@ -34,6 +34,18 @@ test('rejects an empty directory and a missing path', () => {
   expect(() => listClusterFiles({ file: [join(root, 'missing')] })).toThrow('cannot read');
 });
 
+test("resolves the references in an object's list, and hides the list", () => {
+  const read = (items: string) => {
+    const text = `objects: { auth/jwt/config: { jwt_validation_pubkeys: [${items}] } }`;
+    return readClusterFile([join(createFiles({ 'a.yaml': text, 'jwt.pem': 'one\n' }), 'a.yaml')], { KEY: 'two' });
+  };
+  expect(read('{ file: jwt.pem }, { env: KEY }, three')).toMatchObject([
+    { data: { jwt_validation_pubkeys: ['one', 'two', 'three'] }, hidden: new Set(['jwt_validation_pubkeys']) },
+  ]);
+  expect(() => read('{ file: missing.pem }')).toThrow('missing.pem');
+  expect(() => read('{ generate: 32 }')).toThrow('an item of jwt_validation_pubkeys must be');
+});
+
 test('orders resources across files, and resolves each reference next to its own file', () => {
   const folder = createFiles({
     'a/team.yaml': 'secrets: { apps/a: { b: { file: value } } }\nnamespaces: { shop: { policies: { p: text } } }',

@@ -24,6 +24,20 @@ test('a stopped agent still fails the check after the definition has changed', (
   expect(checkAgents(context, [host])).toMatchObject([{ result: 'failed' }]);
 });
 
+test.each<Partial<GroupHost>>([{ state: 'silent' }, { state: 'revoked' }, { state: 'enrolled' }])(
+  'advises a removal by hand only for an invited host with %o',
+  async (change) => {
+    const advise = async (one: GroupHost): Promise<string> =>
+      [...(await checkPlace(context, { items: [one], isComplete: true })), ...checkAgents(context, [one])]
+        .map((step) => step.next_step)
+        .join();
+    expect(await advise({ ...host, ...change })).toContain('lockstep host remove');
+    const advice = await advise({ ...host, ...change, self_enrolled: true });
+    expect(advice).toContain('remove_after in sys/enrollment-rules/web');
+    expect(advice).not.toContain('lockstep host remove');
+  },
+);
+
 test.each<[Partial<GroupHost>, string]>([
   [{ state: 'silent' }, 'failed'],
   [{ report: undefined }, 'warning'],
