@@ -3168,6 +3168,8 @@ export interface EnrolledHost {
   readonly services: readonly HostServiceReport[];
   /** True if the machine has enrolled itself, without an invitation. */
   readonly self_enrolled: boolean;
+  /** True if the host has used over half of its ten enrollments, as when machines share a name. */
+  readonly enrolls_often: boolean;
 }
 
 export interface HostServiceReport {
