@@ -7,10 +7,18 @@ import { type Certificate, certificateCodec, type PubliccaFact } from './facts.g
 import { certificatePrefix, getRoleName } from './keys.ts';
 import { certificatesPerRoleMax, namesPerCertificateMax, revocationsMax } from './limits.ts';
 import { certificateNameField, hasSameNames, listNames, withHostNames } from './names.ts';
+import { getHistoryId } from './orders/order-history.ts';
 import { defaultKeyType, keyTypes } from './private-keys.ts';
-import { findCertificate, findRole, listRoleCertificates, readRevocationList } from './records.ts';
+import {
+  findAccount,
+  findCertificate,
+  findRole,
+  listRoleCertificates,
+  readHistory,
+  readRevocationList,
+} from './records.ts';
 import { findNameProblem } from './roles.ts';
-import { readOverdue, readStatus } from './status.ts';
+import { formatTime, readOverdue, readStatus } from './status.ts';
 
 const named = { name: certificateNameField };
 
@@ -43,7 +51,11 @@ export const certificateRoutes: readonly Route<PubliccaFact>[] = [
     operation: 'list',
     path: 'certificates/:name*',
     summary: 'List the certificates of a role',
-    fields: { name: textField({ description: 'Name of the role', required: true }), ...listPageFields },
+    fields: {
+      // OpenAPI has one description for all operations of a path, and takes it from the first route.
+      name: textField({ description: 'The certificate as ROLE/NAME, or only ROLE for a list', required: true }),
+      ...listPageFields,
+    },
     handle: (call, { name, ...page }) => listNames(`${certificatePrefix}${name.replace(/\/$/, '')}/`)(call, page),
   }),
   route.reviewed({
@@ -87,7 +99,10 @@ export const certificateRoutes: readonly Route<PubliccaFact>[] = [
     summary: 'Order a new certificate now, or repeat the step that has failed',
     fields: named,
     rejectsUnknownFields: true,
-    handle: (call, { name }) => ({ facts: [requestRenewal(call, name)], reply: {} }),
+    handle: (call, { name }) => ({
+      facts: [requestRenewal(call, name)],
+      reply: { warnings: listOrderWarnings(call, name) },
+    }),
   }),
   route.reviewed({
     operation: 'write',
@@ -165,5 +180,20 @@ function rotateCertificate(call: Call, { name }: FieldValues<typeof named>): Dec
       `the CA has yet to revoke ${revocationsMax} earlier versions of "${name}"; see ${status}`,
     );
   const warning = `the old certificate stays valid until the CA has issued the new one; follow that with ${status}`;
-  return { facts, reply: { warnings: [warning] } };
+  return { facts, reply: { warnings: [...listOrderWarnings(call, name), warning] } };
+}
+
+/** Returns the known causes that keep a requested order from starting now. */
+function listOrderWarnings(call: Call, name: string): readonly string[] {
+  const { names } = requireCertificate(call, name);
+  const role = findRole(call.state, getRoleName(name));
+  if (role === undefined) return [];
+  const warnings: string[] = [];
+  const problem = findNameProblem(role, names);
+  if (problem !== undefined) warnings.push(`no certificate can be ordered, because ${problem}`);
+  const account = findAccount(call.state, role.account);
+  const retryAfterMs = account === undefined ? 0 : readHistory(call.state, getHistoryId(account, names)).retryAfterMs;
+  if (retryAfterMs > call.now)
+    warnings.push(`the order waits until ${formatTime(retryAfterMs)}, as the CA has asked with Retry-After`);
+  return warnings;
 }

@@ -1,7 +1,7 @@
 // The routes of accounts, zones, roles and certificates. The tests of orders are in orders/.
 import { expect, test } from 'vitest';
 import { createMount, minuteMs, shopNames } from './mount.fixture.ts';
-import { simulatedDirectoryUrl } from './simulated-ca.fixture.ts';
+import { buildProblem, simulatedDirectoryUrl } from './simulated-ca.fixture.ts';
 import { simulatedZone } from './simulated-dns.fixture.ts';
 
 const account = { directory_url: simulatedDirectoryUrl, agree_to_terms: true };
@@ -99,4 +99,38 @@ test('lists the certificates of one role, or of all', async () => {
   await write('certificates/shop2/a', { names: 'shop2.example.com' });
   expect((await mount.request('list', 'certificates/shop')).data).toEqual({ keys: ['web'] });
   expect((await mount.request('list', 'certificates')).data).toEqual({ keys: ['shop/web', 'shop2/a'] });
+});
+
+test.each([
+  ['renew', 0],
+  ['rotate', 1],
+])('%s warns if the role no longer allows the names', async (action, revocationCount) => {
+  const { mount, write, readStatus, run } = await createMount();
+  await run(minuteMs);
+  await write('roles/shop', { allow_wildcards: false });
+  const { warnings } = await mount.request('write', `${action}/shop/web`);
+  expect(warnings?.[0]).toMatch(/^no certificate can be ordered, because role "shop" does not allow the name \*/);
+  expect((await readStatus())['pending_revocations']).toHaveLength(revocationCount);
+});
+
+test.each(['renew', 'rotate'])("%s warns while the CA's Retry-After delays the order", async (action) => {
+  const { mount, ca, run } = await createMount();
+  ca.intercept = (resource) =>
+    resource === 'new-order' ? buildProblem(429, 'rateLimited', { 'retry-after': '120' }) : undefined;
+  await run(0);
+  ca.intercept = () => undefined;
+  const request = async (): Promise<string> => String((await mount.request('write', `${action}/shop/web`)).warnings);
+  expect(await request()).toContain('the order waits until 2026-01-01T00:02:00Z');
+  await run(2 * minuteMs);
+  expect(await request()).not.toContain('the order waits');
+});
+
+test('an order that exists no longer waits for its creation, although its next step fails', async () => {
+  const { mount, readStatus, run } = await createMount();
+  await mount.request('delete', 'zones/example.com');
+  await run(minuteMs);
+  expect(await readStatus()).toMatchObject({
+    waiting_for: 'the validation of the names',
+    last_error: expect.stringContaining('no zone contains'),
+  });
 });

@@ -1,5 +1,6 @@
 import { hash, type KeyObject } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
 import { type JsonObject, tryParseJsonObject } from '@lockstep/contract/json';
 import type { OutboundRequest } from '@lockstep/contract/outbound-request';
 import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
@@ -122,13 +123,15 @@ export class AcmeClient {
   }
 
   async #send(action: string, url: string, request: OutboundRequest): Promise<AcmeResponse> {
-    const response = await this.#call.fetch(url, {
-      ...request,
-      headers: { accept: '*/*', 'user-agent': 'lockstep', ...request.headers },
-      ca: this.#identity.caCertificate || undefined,
-      timeoutMs: requestTimeoutMs,
-      responseBytesMax,
-    });
+    const response = await this.#call
+      .fetch(url, {
+        ...request,
+        headers: { accept: '*/*', 'user-agent': 'lockstep', ...request.headers },
+        ca: this.#identity.caCertificate || undefined,
+        timeoutMs: requestTimeoutMs,
+        responseBytesMax,
+      })
+      .catch(explainNetworkError);
     const { status, headers } = response;
     const nonce = headers.get('replay-nonce') ?? '';
     if (/^[\w-]{1,512}$/.test(nonce)) this.#nonce = nonce;
@@ -138,6 +141,13 @@ export class AcmeClient {
     if (!response.ok) throw new AcmeError(action, status, body, retryAfterMs);
     return { text, body, location: headers.get('location') ?? undefined, retryAfterMs };
   }
+}
+
+function explainNetworkError(error: unknown): never {
+  // Only a network error has a cause. A denied address or an oversized response needs other advice.
+  if (!(error instanceof LockstepError) || error.cause === undefined) throw error;
+  const advice = "the CA cannot be reached, so check the account's directory_url and ca_certificate";
+  throw new LockstepError(error.code, `${error.message}; ${advice}`, { cause: error });
 }
 
 export function createAccountClient(call: Pick<Call, 'fetch' | 'now'>, account: Account): AcmeClient {

@@ -42,7 +42,8 @@ async function createOrder(call: Call, context: StepContext, key: PrivateKey): P
   if ('error' in outcome) return recordFailure(current, outcome.error);
   const authorizations = outcome.urls.map((url) => ({ ...authorizationCodec.initial, url }));
   const order = { url: outcome.url, accountUrl: context.account.url, names, key, authorizations, isFinalizing: false };
-  return proceed(current, { order, orderStartedMs: call.now, answerMs: 0, lastError: '' });
+  const waitingFor = 'the validation of the names';
+  return proceed(current, { order, orderStartedMs: call.now, answerMs: 0, waitingFor, lastError: '' });
 }
 
 async function sendOrder({ certificate, role, account, client, latest }: StepContext): Promise<AcmeResponse> {
