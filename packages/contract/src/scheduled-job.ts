@@ -43,6 +43,8 @@ export interface TimerRule {
    * overdue. The rule needs `findDueMs`, and each timer's key must be the storage key of a record.
    */
   readonly rotationPath?: string;
+  /** Set if the timers renew or revoke a certificate, so that `lockstep doctor` does not advise a rotation. */
+  readonly rotationKind?: 'renewal' | 'revocation';
   /** Returns the cause of a late rotation, if `due` records its failures itself instead of throwing them. */
   readonly describeDelay?: (state: ReadableState, name: string) => string | undefined;
 }

@@ -40,6 +40,7 @@ export const publicCa: Engine = defineEngine<PubliccaFact>({
       isCalendar: true,
       firesAfterRollback: true,
       rotationPath: 'certificates/',
+      rotationKind: 'renewal',
       findDueMs: (state, name) => {
         const certificate = findCertificate(state, name);
         return certificate && getDueMs(certificate);
@@ -53,6 +54,7 @@ export const publicCa: Engine = defineEngine<PubliccaFact>({
       prefix: revocationPrefix,
       class: 'exempt',
       rotationPath: 'certificates/',
+      rotationKind: 'revocation',
       findDueMs: (state, name) => readRevocationList(state, name).requestedMs || undefined,
     },
     { prefix: txtPrefix, class: 'exempt' },

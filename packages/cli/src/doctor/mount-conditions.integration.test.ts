@@ -107,3 +107,17 @@ test('reports an overdue rotation in a namespace', async () => {
     /^problem +the rotation of billing\/database\/config\/down has been due since/m,
   );
 });
+
+test('advises the renewal of an overdue public certificate, and not its rotation', async () => {
+  await node.client.write('sys/mounts/public', { type: 'public-ca' });
+  await node.client.write('public/accounts/main', { directory_url: 'https://127.0.0.1:1/', agree_to_terms: true });
+  await node.client.write('public/roles/shop', { account: 'main', allowed_domains: 'example.com' });
+  await node.client.write('public/certificates/shop/web', { names: 'example.com' });
+  await expect
+    .poll(() => lockstep('read --field=last_error public/certificates/shop/web'))
+    .toContain("ECONNREFUSED; the CA cannot be reached, so check the account's directory_url and ca_certificate");
+  node.advance(600_000);
+  expect(await lockstep('doctor')).toMatch(
+    /the renewal of public\/certificates\/shop\/web has been due since .*\n.*lockstep write -f public\/renew\/shop\/web$/m,
+  );
+});

@@ -30,9 +30,21 @@ export async function checkOverdueRotations(api: ApiClient): Promise<readonly He
   });
 }
 
-function diagnoseOverdue({ path: subject, due_time: time, cause }: JsonObject): HealthFinding {
+/** A server before 0.1.0-rc.3 sends no `kind`. */
+function diagnoseOverdue({ path: subject, kind = 'rotation', due_time: time, cause }: JsonObject): HealthFinding {
   return createProblemFinding(
-    `the rotation of ${formatPrintable(subject)} has been due since ${formatValue(time)}: ${formatPrintable(cause)}`,
-    'correct the cause, or run doctor again if the cluster has just resumed; if no attempt is scheduled, rotate it by hand, which restarts its schedule',
+    `the ${formatPrintable(kind)} of ${formatPrintable(subject)} has been due since ${formatValue(time)}: ${formatPrintable(cause)}`,
+    getOverdueFix(formatValue(kind), formatPrintable(subject)),
   );
+}
+
+/** It must not advise the rotation of a public certificate, which revokes the earlier ones as compromised. */
+function getOverdueFix(kind: string, subject: string): string {
+  const fix = 'correct the cause, or run doctor again if the cluster has just resumed';
+  if (kind === 'revocation') return `${fix}; lockstep read ${subject} shows the pending revocations`;
+  if (kind === 'renewal') {
+    const renewalPath = subject.replace(/\/certificates(\/[^/]+\/[^/]+)$/, '/renew$1');
+    return `${fix}; to try again now, run lockstep write -f ${renewalPath}`;
+  }
+  return `${fix}; if no attempt is scheduled, rotate it by hand, which restarts its schedule`;
 }

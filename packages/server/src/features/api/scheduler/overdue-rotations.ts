@@ -34,6 +34,7 @@ interface Examined {
 
 interface Rotation {
   readonly path: string;
+  readonly kind: 'rotation' | 'renewal' | 'revocation';
   readonly dueMs: number;
   readonly job: ScheduledJobId;
   /** Returns the cause of a delay that the engine has recorded. */
@@ -57,16 +58,23 @@ export async function listOverdueRotations(
   limit: number = rotationRecordsPerPageMax,
 ): Promise<Reply> {
   const rotations: JsonObject[] = [];
-  const report = (path: string, dueMs: number, describeCause: () => string): void => {
+  const report = (
+    { path, kind, dueMs }: Pick<Rotation, 'path' | 'kind' | 'dueMs'>,
+    describeCause: () => string,
+  ): void => {
     if (dueMs + rotationOverdueMs < nowMs)
-      rotations.push({ path, due_time: new Date(dueMs).toISOString(), cause: describeCause() });
+      rotations.push({ path, kind, due_time: new Date(dueMs).toISOString(), cause: describeCause() });
   };
-  if (from === '') report('sys/key-status', getKeyringDueMs(node), () => "see keyring-not-rotated in the leader's log");
+  if (from === '')
+    report(
+      { path: 'sys/key-status', kind: 'rotation', dueMs: getKeyringDueMs(node) },
+      () => "see keyring-not-rotated in the leader's log",
+    );
   const start = Buffer.from(from, 'base64url').toString().split('\n');
   let count = 0;
   for await (const { position, rotation } of examineNamespaces(node.runtime, start)) {
     if (++count > limit) return { data: { rotations, next: Buffer.from(position.join('\n')).toString('base64url') } };
-    if (rotation !== undefined) report(rotation.path, rotation.dueMs, () => describeDelay(node.runtime, rotation));
+    if (rotation !== undefined) report(rotation, () => describeDelay(node.runtime, rotation));
   }
   return { data: { rotations, next: '' } };
 }
@@ -113,13 +121,20 @@ async function* examineMounts(runtime: MountRouter, scope: Scope, start: readonl
     const state = runtime.state(mount.view.id);
     const rules = mount.engine.timers ?? [];
     const firstRule = rules.findIndex(({ prefix }) => from.startsWith(prefix));
-    for (const { prefix, findDueMs, rotationPath, describeDelay: describe } of rules.slice(Math.max(0, firstRule))) {
+    for (const rule of rules.slice(Math.max(0, firstRule))) {
+      const { prefix, findDueMs, rotationPath, rotationKind, describeDelay: describe } = rule;
       if (findDueMs === undefined || rotationPath === undefined) continue;
       for await (const key of scanKeys(state, prefix, from.startsWith(prefix) ? from : prefix)) {
         const name = key.slice(prefix.length);
         const path = scope.path + mount.view.path + rotationPath + name;
         const dueMs = findDueMs(state, name) ?? Infinity;
-        const rotation = { path, dueMs, job: { mount: id, key }, findRecordedCause: () => describe?.(state, name) };
+        const rotation: Rotation = {
+          path,
+          kind: rotationKind ?? 'rotation',
+          dueMs,
+          job: { mount: id, key },
+          findRecordedCause: () => describe?.(state, name),
+        };
         yield { position: [namespace, id, key], rotation };
       }
     }
