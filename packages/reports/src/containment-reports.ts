@@ -104,7 +104,7 @@ export type ExposedItem = {
    * In `valid_elsewhere`, the latest possible expiry, which may have passed. Null if it is unknown, and in other lists.
    */
   readonly valid_until: string | null;
-  /** The time of a KV secret's current version. Null if the secret is gone, and for any other item. */
+  /** The time of the current version of a KV secret or a certificate's key. Null if it is gone, and for other items. */
   readonly last_written: string | null;
   /**
    * Whether `last_written` follows the block; the values are not compared.

@@ -8,11 +8,19 @@ export function isRotatable({ kind }: ExposedItem): boolean {
   return kind === 'static-account' || kind === 'certificate-key';
 }
 
-/** Returns the sentence for an item whose rotation the cluster has accepted. */
-export function describeRotation(kind: Kind, path: string): string {
-  return kind === 'certificate-key'
-    ? `Requested a new key for ${path}. The old certificate is revoked once the CA has issued the new one.`
-    : `Rotated ${path}.`;
+/**
+ * Returns the lines for an item whose rotation the cluster has accepted.
+ *
+ * @param warnings - Those of the response. For a certificate's key, they say what remains to be done, and how to
+ * follow it. Their paths are relative to the item's namespace.
+ */
+export function describeRotation(
+  { kind, namespace, path }: ExposedItem,
+  warnings: readonly string[],
+): readonly string[] {
+  const outcome = kind === 'certificate-key' ? 'Requested a new key for' : 'Rotated';
+  const label = namespace === '' ? 'Warning' : `Warning in the namespace ${namespace}`;
+  return [`${outcome} ${namespace}${path}.`, ...warnings.map((text) => `${label}: ${text}`)];
 }
 
 /** Says what to do about a rotatable item without a `rotation`. */

@@ -141,6 +141,34 @@ test('keeps the certificate while the CA is down, and reports the overdue renewa
   expect(out).toMatch(/public\/certificates\/shop\/web has been due since .*ECONNREFUSED/s);
 });
 
+test('a containment says why a key is not replaced, and when it has been', async ({ skip }) => {
+  skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
+  using bind = await startBind({ 'example.com': [] });
+  using pebble = await startPebble({ dnsServer: bind.server });
+  const node = await startNode();
+  const root = node.client;
+  await enablePublicCa(root, toAccount(pebble), toZone(bind));
+  await root.write('public/certificates/shop/web', { names: shopNames });
+  await waitForCertificate(root, ({ state }) => state === 'valid');
+  await root.write('sys/policies/acl/keys', { policy: 'path "public/keys/*" { capabilities = ["read"] }' });
+  await root.write('sys/auth/userpass', { type: 'userpass' });
+  await root.write('auth/userpass/users/ann', { password: 'made-up', token_policies: 'keys' });
+  const login = await runLockstep(node, 'write --field=token auth/userpass/login/ann password=made-up');
+  await node.client.with({ token: login.out.trim() }).read('public/keys/shop/web');
+
+  await root.write('public/roles/shop', { allow_wildcards: false });
+  const { out } = await runLockstep(node, 'contain --yes --rotate ann');
+  expect(out).toContain('Warning: no certificate can be ordered, because role "shop" does not allow the name');
+  expect(out).toMatch(/the old certificate stays valid .* lockstep read public\/certificates\/shop\/web$/m);
+  expect(out).toMatch(/public\/keys\/shop\/web +NOT written since the block/);
+
+  await root.write('public/roles/shop', { allow_wildcards: true });
+  node.advance(minuteMs);
+  await waitForCertificate(root, ({ version }) => version === 2);
+  const status = await runLockstep(node, 'contain status ann');
+  expect(status.out).toMatch(/public\/keys\/shop\/web +written after the block/);
+});
+
 test("a tenant's directory and zone reach only the addresses that it may use", async ({ skip }) => {
   skip(!hasBind || !hasPebble, 'BIND or Pebble is not installed');
   using bind = await startBind({ 'example.com': [] });

@@ -120,14 +120,19 @@ function isTransient({ status }: CliError): boolean {
 async function rotateAccounts({ api, terminal }: CommandSession, id: string): Promise<readonly string[]> {
   const { replace } = await readStatus(api, id, Number.POSITIVE_INFINITY);
   const failures: string[] = [];
-  for (const { kind, namespace, path, rotation } of replace.items.filter(isRotatable)) {
+  for (const item of replace.items.filter(isRotatable)) {
+    const { kind, namespace, path, rotation } = item;
     if (rotation === null) {
       failures.push(`${namespace}${path} was not rotated: ${describeMissingRotation(kind)}`);
       continue;
     }
     try {
-      for (let done = 0; done < rotation.count; done++) await api.forLookup().call('write', namespace + rotation.path);
-      terminal.printError(formatLines([describeRotation(kind, namespace + path)]));
+      const warnings: string[] = [];
+      for (let done = 0; done < rotation.count; done++) {
+        const response = await api.forLookup().call('write', namespace + rotation.path);
+        warnings.push(...response.warnings);
+      }
+      terminal.printError(formatLines(describeRotation(item, warnings)));
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
       failures.push(`${namespace}${path} was not rotated: ${error.message}`);

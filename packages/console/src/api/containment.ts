@@ -75,12 +75,16 @@ export async function readWholeStatus(request: Requester, principal: string): Pr
 export async function rotateAccounts(request: Requester, principal: string): Promise<readonly string[]> {
   const { replace } = await readWholeStatus(request, principal);
   const outcomes: string[] = [];
-  for (const { kind, namespace, path, rotation } of replace.items.filter(isRotatable)) {
+  for (const item of replace.items.filter(isRotatable)) {
+    const { kind, namespace, path, rotation } = item;
     try {
       if (rotation === null) throw new ApiError(404, describeMissingRotation(kind));
-      for (let done = 0; done < rotation.count; done++)
-        await request(encodePath(namespace + rotation.path), { method: 'POST' });
-      outcomes.push(describeRotation(kind, namespace + path));
+      const warnings: string[] = [];
+      for (let done = 0; done < rotation.count; done++) {
+        const response = await request(encodePath(namespace + rotation.path), { method: 'POST' });
+        warnings.push(...response.warnings);
+      }
+      outcomes.push(...describeRotation(item, warnings));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       outcomes.push(`${namespace}${path} was not rotated: ${error.message}`);

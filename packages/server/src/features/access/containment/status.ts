@@ -13,7 +13,7 @@ import { areRequestedCallsAllowed } from '../../../apply/external-calls.ts';
 import { readServiceRecord } from '../../../apply/services/records.ts';
 import type { TenantQueryQueues } from '../../../background/query-queue.ts';
 import { resolveKvPath } from '../../../request/routing/kv-path.ts';
-import { findMountedEngine } from '../../../request/routing/resolve-mount.ts';
+import { findMountedEngine, resolveMount } from '../../../request/routing/resolve-mount.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope, getRoutingState, getTenantId, type Scope } from '../../../request/scope.ts';
@@ -153,15 +153,12 @@ export async function readLists(
 
 function formatItem(runtime: Runtime, call: Call, exposed: Exposed, blockedMs: number | undefined): json.ExposedItem {
   const { kind, scope, path, lastUsedMs, validUntilMs, rotation = null } = exposed;
-  const spellings = resolveKvPath(runtime, scope, path);
-  const secret = kind === 'secret' ? spellings.secret : undefined;
-  const { writtenMs = 0 } =
-    secret?.catalog.findSummary(getScanState(runtime, secret.mount.id), secret.name, call.now) ?? {};
+  const writtenMs = findWrittenMs(runtime, exposed, call.now) ?? 0;
   return {
     kind,
     namespace: scope.path.slice(call.namespace.path.length),
     path,
-    display_path: spellings.shortPath,
+    display_path: resolveKvPath(runtime, scope, path).shortPath,
     last_used: new Date(lastUsedMs).toISOString(),
     valid_until: validUntilMs === Infinity ? null : formatTime(validUntilMs),
     last_written: formatTime(writtenMs),
@@ -172,6 +169,18 @@ function formatItem(runtime: Runtime, call: Call, exposed: Exposed, blockedMs: n
     place: kind === 'service' ? describeServicePlace(runtime, exposed) : '',
     action: itemKinds[kind][1],
   };
+}
+
+/** Returns the time of the current version of a KV secret or of a certificate's key. */
+function findWrittenMs(runtime: Runtime, { kind, scope, path }: Exposed, nowMs: number): number | undefined {
+  if (kind === 'certificate-key') {
+    const mount = resolveMount(runtime, scope, 'read', path);
+    if (mount === undefined) return undefined;
+    const state = getScanState(runtime, mount.view.id);
+    return mount.engine.inventory?.versions?.listVersions(state, mount.relativePath, nowMs).at(-1)?.writtenMs;
+  }
+  const secret = kind === 'secret' ? resolveKvPath(runtime, scope, path).secret : undefined;
+  return secret?.catalog.findSummary(getScanState(runtime, secret.mount.id), secret.name, nowMs)?.writtenMs;
 }
 
 function describeServicePlace(runtime: StateReader, { scope, path }: Exposed): string {
