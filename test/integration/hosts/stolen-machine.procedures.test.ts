@@ -116,6 +116,29 @@ test.each(['a1', 'host:a1', 'login:vm/a1'])('the name finds the containment of %
   expect((await readContainmentStatus(admin, 'a1')).containment.id).toBe(id);
 });
 
+test.each(['host:a1', 'login:vm/a1'])('a repeated release of %s leaves the other containment', async (principal) => {
+  await addHost('a1');
+  await logInMachine('a1');
+  for (const name of ['host:a1', 'login:vm/a1']) await containPrincipal(admin, name);
+  const release = () => admin.write('sys/containment/release', { principal }, 'data.containment.id');
+  const id = await release();
+  expect(await release()).toBe(id);
+  await expect(logInMachine('a1')).rejects.toThrow('permission denied');
+});
+
+test("the release of a host does not release an entity that has its machine's login and another", async () => {
+  await addHost('a1');
+  await platform.enable(admin, 'people', ['web']);
+  await admin.write('identity/entity-alias', {
+    name: 'alice',
+    canonical_id: await (await logInMachine('a1')).read('auth/token/lookup-self', 'data.entity_id'),
+    mount_accessor: await admin.read('sys/auth/people', 'data.accessor'),
+  });
+  await containPrincipal(admin, 'login:people/alice');
+  await expect(admin.write('sys/containment/release', { principal: 'host:a1' })).rejects.toThrow('no containment');
+  await expect(logInMachine('alice', 'people')).rejects.toThrow('permission denied');
+});
+
 test('the containment of an invited host does not block an inviter with the same name', async () => {
   await admin.write('sys/policy/inviter', { policy: 'path "sys/hosts/*" { capabilities = ["update"] }' });
   await admin.write('auth/vm/role/web', { role_type: 'jwt', token_policies: 'inviter' });
@@ -132,6 +155,14 @@ test('a contained host can be removed, so that its machine stays out after the r
   expect(listPaths((await readContainmentStatus(admin, 'a1')).replace)).toEqual([secretPath]);
   expect(await admin.write('sys/containment/release', { principal: 'a1' }, 'data.containment.id')).toBe(id);
   for (const group of ['web', 'db']) await expect(addHost('a1', group)).rejects.toThrow('was removed by hand');
+});
+
+test('the name finds the containment of host:NAME after the removal', async () => {
+  await addHost('a1');
+  await logInMachine('a1');
+  const { id } = (await containPrincipal(admin, 'host:a1')).containment;
+  await admin.write('sys/hosts/groups/web/remove', { name: 'a1' });
+  expect((await readContainmentStatus(admin, 'a1')).containment.id).toBe(id);
 });
 
 test.each(['name', 'entity ID'])('a removed host that is contained by its %s stays out of each group', async (by) => {
