@@ -31,7 +31,11 @@ async function findByName(runtime: Runtime, call: Call, input: Secret): Promise<
   // A credential's name is unique, but the name of an entity or login may since have been reused by another principal.
   if (stored !== undefined && stored.kind !== 'entity' && stored.kind !== 'login') return stored;
   const found = await findPrincipals(runtime, call, input);
-  const matches = found.flatMap(({ principals }) => listContainments(runtime, principals));
+  const matches = found.flatMap(({ principals, foundBy }) => {
+    // Only a host's bare name also stands for its machine's login. Any other must not release a second principal.
+    const isMachineName = foundBy === 'host' && !input.revealText().startsWith('host:');
+    return listContainments(runtime, principals, ({ key }) => isMachineName || key === stored?.key);
+  });
   if (stored !== undefined && found[0] !== undefined && matches.length === 0)
     throw new LockstepError(
       'invalid-input',
@@ -42,15 +46,19 @@ async function findByName(runtime: Runtime, call: Call, input: Secret): Promise<
 
 /**
  * Returns the containments of the first of `principals`. If none is in force, it adds those that block one of the
- * others: a host and the entity of its machine's ordinary login have a login name in common.
+ * others and satisfy `isNamed`: a host and the entity of its machine's ordinary login have a login name in common.
  */
-function listContainments(runtime: Runtime, [first = '', ...others]: readonly string[]): readonly Containment[] {
+function listContainments(
+  runtime: Runtime,
+  [first = '', ...others]: readonly string[],
+  isNamed: (containment: Containment) => boolean,
+): readonly Containment[] {
   const store = getStore(runtime);
   const read = (principal: string): readonly Containment[] =>
     readBlocks(store, principal).flatMap(({ key }) => readContainment(store, key) ?? []);
   const isInForce = ({ release }: Containment): boolean => release === undefined;
   const own = read(first);
-  return own.some(isInForce) ? own : [...own, ...others.flatMap(read).filter(isInForce)];
+  return own.some(isInForce) ? own : [...own, ...others.flatMap(read).filter(isInForce).filter(isNamed)];
 }
 
 export function findById(runtime: Runtime, call: Call, input: Secret): Containment | undefined {
@@ -68,6 +76,7 @@ export async function findByStoredName(runtime: Runtime, call: Call, input: Secr
   for await (const containment of scanContainments(runtime, call.namespace.id)) {
     const { kind, name, entityId, foundAs } = containment;
     const names = [name, name.slice(name.indexOf(':') + 1), foundAs, kind === 'entity' ? entityId : ''];
+    if (foundAs.startsWith('host:')) names.push(foundAs.slice('host:'.length));
     if (name === tokenName || (text !== '' && names.includes(text))) matches.push(containment);
   }
   return selectLatest(runtime, call, matches);
