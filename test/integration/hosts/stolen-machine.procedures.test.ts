@@ -173,6 +173,15 @@ test.each(['name', 'entity ID'])('a removed host that is contained by its %s sta
   for (const group of ['web', 'db']) await expect(addHost('a1', group)).rejects.toThrow(`contain release ${id}`);
 });
 
+test("a login at another mount does not hide a removed host with the login's name", async () => {
+  await readSecretAsService(await addHost('a1'));
+  await platform.enable(admin, 'second', ['web']);
+  await logInMachine('a1', 'second');
+  await removeWithoutBar('a1');
+  const outcome = await containPrincipal(admin, 'a1').then(({ replace }) => listPaths(replace).join(), String);
+  expect(outcome).toMatch(new RegExp(`several principals|${secretPath}`));
+});
+
 test('the access report of a secret names a removed host', async () => {
   await readSecretAsService(await addHost('a1'));
   await removeWithoutBar('a1');
