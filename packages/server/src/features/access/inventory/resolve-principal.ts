@@ -1,6 +1,6 @@
 // Finds a principal by a name or a credential. The input may be a token, so no error or result repeats it.
 import type { Entity } from '@lockstep/auth/identity/facts.generated';
-import { findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/records';
+import { enrollmentRulePrefix, findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/records';
 import { findAliasByName, findEntityByName, readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
 import { formatMetadataAlias } from '@lockstep/auth/roles/role-name';
 import { decryptBatchToken } from '@lockstep/auth/token/batch-token';
@@ -156,7 +156,23 @@ export async function findPrincipals(
     for (const match of await finders[foundBy](search))
       if (!found.some((one) => isCoveredBy(match, one))) found.push({ ...match, foundBy });
   }
-  return found.length > 0 ? found : await findDeleted(search);
+  if (found.length === 0) return await findDeleted(search);
+  const hosts = await findHiddenHosts(search, found);
+  return [...hosts, ...found.filter((match) => !hosts.some((host) => isCoveredBy(match, host)))];
+}
+
+/**
+ * Finds the removed hosts whose name also belongs to one of `found`. A stolen machine could otherwise hide its host
+ * behind a login of the same name, and enroll again after that login's containment.
+ */
+async function findHiddenHosts(search: Search, found: readonly ResolvedPrincipal[]): Promise<ResolvedPrincipal[]> {
+  const { runtime, scope, spelling } = search;
+  if (spelling !== undefined || !found.every(({ foundBy }) => foundBy === 'login' || foundBy === 'entity')) return [];
+  // The search reads every recorded caller, so a namespace in which no machine can enroll does without it.
+  const rules = await getScanState(runtime, scope.mounts.identity).keys({ prefix: enrollmentRulePrefix, limit: 1 });
+  if (rules.length === 0) return [];
+  await search.flush?.();
+  return await findRecorded({ ...search, spelling: 'host' }, []);
 }
 
 /** A host also covers the entity of its machine's ordinary login, unless that entity has another login name. */
