@@ -4,8 +4,8 @@ import type { SourcePatch } from '../../support/patch-sources.ts';
 export const publicCaPatches: readonly SourcePatch[] = [
   {
     module: '/engine-public-ca/src/acme/client.ts',
-    from: 'this.#call.fetch(',
-    to: 'globalThis.simulatedPublicCa.fetch(',
+    from: 'await this.#call',
+    to: 'await globalThis.simulatedPublicCa',
   },
   {
     module: '/engine-public-ca/src/dns/exchange.ts',
