@@ -2,12 +2,12 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
-import { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
 import { LoadClientPool } from '../vault/clients.ts';
 import type { RequestFactory } from '../vault/scenarios.ts';
 import { summarizeLoadResult } from '../vault/summary.ts';
+import { setUpExpiringCredentials } from './expiring-credentials.ts';
 import { readLargestNodeMemory, readNodeDiskMebibytes } from './node-resources.ts';
 
 /** The cluster's state at one time. Memory and disk use are those of the largest node. */
@@ -22,7 +22,6 @@ interface ChurnSample {
   readonly disk_mib: number;
 }
 
-const ttl = '30s';
 /** The warm-up and the measurement of the peak rate end before the first credential expires. */
 const warmUpMs = 15_000;
 const peakMs = 10_000;
@@ -35,7 +34,7 @@ export async function benchChurn(
 ): Promise<object> {
   const target = await startLockstep({ nodes: 3 });
   try {
-    const requests = await setUpChurn(target);
+    const requests = await setUpExpiringCredentials(target);
     const peak = await measurePeakRate(target, requests);
     const perSecond = Math.round((peak * percent) / 100);
     report(`the peak rate is ${peak}/s; sending ${perSecond}/s for ${minutes} minutes`);
@@ -56,32 +55,6 @@ export async function benchChurn(
     };
   } finally {
     await target.stop();
-  }
-}
-
-async function setUpChurn(target: BenchmarkTarget): Promise<RequestFactory> {
-  const { token } = target;
-  const admin = await AdminClient.open(target);
-  try {
-    const key = { key_type: 'ec', key_bits: 256 };
-    await admin.request('POST', 'sys/mounts/pki', { type: 'pki' });
-    await admin.request('POST', 'pki/root/generate/internal', { common_name: 'Root', ttl: '720h', ...key });
-    await admin.request('POST', 'pki/roles/churn', { allow_any_name: true, ttl, ...key });
-    const tidy = { enabled: true, tidy_cert_store: true, interval_duration: '60s', safety_buffer: '1s' };
-    await admin.request('POST', 'pki/config/auto-tidy', tidy);
-    await admin.request('POST', 'sys/mounts/ssh', { type: 'ssh', config: { default_lease_ttl: ttl } });
-    await admin.request('POST', 'ssh/roles/churn', { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' });
-    await admin.request('POST', 'sys/auth/approle', { type: 'approle' });
-    await admin.request('POST', 'auth/approle/role/churn', { token_ttl: ttl });
-    const role_id = await admin.requestField('role_id', 'GET', 'auth/approle/role/churn/role-id');
-    const secret_id = await admin.requestField('secret_id', 'POST', 'auth/approle/role/churn/secret-id');
-    return (n) => {
-      if (n % 3 === 0) return { method: 'POST', path: 'auth/approle/login', data: { role_id, secret_id }, token: '' };
-      if (n % 3 === 1) return { method: 'POST', path: 'ssh/creds/churn', data: { ip: '127.0.0.1' }, token };
-      return { method: 'POST', path: 'pki/issue/churn', data: { common_name: `n${n}.test` }, token };
-    };
-  } finally {
-    admin.close();
   }
 }
 

@@ -17,11 +17,13 @@ export function readLargestNodeMemory(cluster: TestCluster): { readonly anonymou
 
 /** Returns the size of each node's data directory, in MiB. */
 export function readNodeDiskMebibytes(cluster: TestCluster): readonly number[] {
-  return cluster.nodes.map(({ configFile }) => {
-    const directory = join(dirname(configFile), 'data');
-    const sizes = readdirSync(directory, { recursive: true, encoding: 'utf8' }).map(
-      (name) => statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0,
-    );
-    return Math.round(sizes.reduce((sum, size) => sum + size, 0) / 2 ** 20);
-  });
+  return cluster.nodes.map(({ configFile }) => Math.round(readFolderMebibytes(join(dirname(configFile), 'data'))));
+}
+
+/** Returns the total size of the files below a folder, in MiB. */
+export function readFolderMebibytes(folder: string): number {
+  const sizes = readdirSync(folder, { recursive: true, encoding: 'utf8' }).map(
+    (name) => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0,
+  );
+  return sizes.reduce((sum, size) => sum + size, 0) / 2 ** 20;
 }

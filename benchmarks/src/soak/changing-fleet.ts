@@ -17,6 +17,7 @@ export class ChangingFleet implements AsyncDisposable {
   readonly #connection: ClientOptions;
   readonly #folder: string;
   readonly #agents = new Map<string, FleetHost>();
+  #round = 0;
 
   constructor(root: Client, connection: ClientOptions, folder: string) {
     this.#root = root;
@@ -24,8 +25,10 @@ export class ChangingFleet implements AsyncDisposable {
     this.#folder = folder;
   }
 
-  /** Resolves when every service has this round's secret. Rounds count from 1. */
-  async runRound(round: number): Promise<void> {
+  /** Resolves when every service has this round's secret. */
+  async runRound(): Promise<void> {
+    this.#round += 1;
+    const round = this.#round;
     if (round > groupLifetimeRounds + 1) await this.#removeGroup(`group-${round - groupLifetimeRounds}`);
     await requestOrThrow(this.#root, ['write', 'secret/data/fleet', { data: { version: round } }]);
     await this.#addGroup(`group-${round}`);

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { TestCluster, type TestClusterOptions } from '../cluster/test-cluster.ts';
 import type { RunningBenchmarkCluster } from './running-target.ts';
+import type { BenchmarkTarget } from './target.ts';
 
 export interface LockstepTargetOptions extends TestClusterOptions {
   /** Delay added to each fsync. */
@@ -15,13 +16,8 @@ export async function startLockstep({
   const delay = diskDelayMs === undefined ? [] : ['--import', delayModule(diskDelayMs)];
   const nodeArguments = [...(options.nodeArguments ?? []), ...delay];
   const cluster = await TestCluster.start({ ...options, hasTls: true, hasKv: true, nodeArguments });
-  const first = await cluster.waitForLeader();
   return {
-    name: 'Lockstep',
-    // A single client uses the first address, which is the leader's for OpenBao too.
-    addresses: [first, ...cluster.nodes.filter((node) => node !== first)].map((node) => node.http),
-    ca: readFileSync(cluster.caFile, 'utf8'),
-    token: cluster.rootToken,
+    ...(await describeTarget(cluster)),
     cluster,
     killLeader: async () => {
       const leader = await cluster.waitForLeader();
@@ -32,6 +28,18 @@ export async function startLockstep({
       await cluster.stop();
       await cluster.close();
     },
+  };
+}
+
+/** Returns the addresses, the CA and the root token of a running cluster that uses TLS. */
+export async function describeTarget(cluster: TestCluster): Promise<BenchmarkTarget> {
+  const first = await cluster.waitForLeader();
+  return {
+    name: 'Lockstep',
+    // A single client uses the first address, which is the leader's for OpenBao too.
+    addresses: [first, ...cluster.nodes.filter((node) => node !== first)].map((node) => node.http),
+    ca: readFileSync(cluster.caFile, 'utf8'),
+    token: cluster.rootToken,
   };
 }
 

@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { formatMultiColumnTable } from '@lockstep/reports/text-table';
+import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
+import { waitUntil } from '@lockstep/test/support/wait';
+import type { LoadResult } from '../load.ts';
+import { readFolderMebibytes, readLargestNodeMemory, readNodeDiskMebibytes } from '../scale/node-resources.ts';
+import { summarizeLoadResult } from '../vault/summary.ts';
+import { type HeapSample, sampleHeap } from './heap-probe.ts';
+
+/** The requests of one minute, and the state at its end. A figure of the nodes is that of the largest one. */
+export interface SoakSample {
+  readonly minute: number;
+  readonly requests: number;
+  readonly failed: number;
+  readonly p50_ms: number;
+  readonly p99_ms: number;
+  readonly heap_mib: number;
+  readonly anonymous_mib: number;
+  readonly data_mib: number;
+  readonly audit_mib: number;
+  readonly backups_mib: number;
+  readonly nodes: readonly HeapSample[];
+  /** The benchmark's own process, in which the agents run. */
+  readonly agents: HeapSample;
+}
+
+const columns = [
+  'p50_ms',
+  'p99_ms',
+  'heap_mib',
+  'anonymous_mib',
+  'data_mib',
+  'audit_mib',
+  'backups_mib',
+] as const satisfies readonly (keyof SoakSample)[];
+
+const minutesPerRow = 10;
+
+/** Measures the nodes after a garbage collection. `probeFolder` is where their `heap-probe.ts` writes. */
+export async function takeSample(sources: {
+  readonly cluster: TestCluster;
+  readonly load: LoadResult;
+  readonly probeFolder: string;
+  readonly backupFolder: string;
+}): Promise<Omit<SoakSample, 'minute'>> {
+  const { cluster, load, probeFolder, backupFolder } = sources;
+  const { requests, refused, unknown, unsent = 0, p50_ms, p99_ms } = summarizeLoadResult(load);
+  const nodes = await sampleHeaps(cluster, probeFolder);
+  const auditSizes = cluster.nodes.map(({ folder }) => readFolderMebibytes(join(folder, 'audit')));
+  return {
+    requests,
+    failed: refused + unknown + unsent,
+    p50_ms,
+    p99_ms,
+    heap_mib: Math.max(...nodes.map(({ heap_mib }) => heap_mib)),
+    anonymous_mib: readLargestNodeMemory(cluster).anonymous,
+    data_mib: Math.max(...readNodeDiskMebibytes(cluster)),
+    audit_mib: Math.round(Math.max(...auditSizes)),
+    backups_mib: Number(readFolderMebibytes(backupFolder).toFixed(1)),
+    nodes,
+    agents: sampleHeap(),
+  };
+}
+
+/** Formats a row for every ten minutes, with their mean figures and their total of failed requests. */
+export function formatSamples(samples: readonly SoakSample[]): string {
+  const periods = Map.groupBy(samples, ({ minute }) => Math.ceil(minute / minutesPerRow));
+  const rows = [...periods.values()].map((period) => {
+    const sum = (name: 'failed' | (typeof columns)[number]): number =>
+      period.reduce((total, sample) => total + sample[name], 0);
+    const means = columns.map((name) => (sum(name) / period.length).toFixed(1));
+    return [`${period[0]?.minute}-${period.at(-1)?.minute}`, ...means, String(sum('failed'))];
+  });
+  return formatMultiColumnTable(['minutes', ...columns, 'failed'], rows);
+}
+
+async function sampleHeaps(cluster: TestCluster, folder: string): Promise<readonly HeapSample[]> {
+  const samples: HeapSample[] = [];
+  for (const { name, process: child } of cluster.nodes) {
+    assert(child.isRunning && child.pid !== undefined, `${name} has stopped`);
+    const file = join(folder, `${child.pid}.json`);
+    process.kill(child.pid, 'SIGUSR2');
+    await waitUntil(() => existsSync(file), `${name} has measured its heap`);
+    samples.push(JSON.parse(readFileSync(file, 'utf8')));
+    rmSync(file);
+  }
+  return samples;
+}
