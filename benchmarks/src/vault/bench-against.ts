@@ -1,3 +1,4 @@
+import { BenchmarkError } from '../benchmark.ts';
 import type { LoadResult } from '../load.ts';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { type ThroughputRatioSummary, summarizeRatios, computeClusterRatioPerRound } from '../ratios.ts';
@@ -65,7 +66,11 @@ type RoundOptions = Pick<ClusterComparisonOptions, 'scenarios' | 'seconds' | 'ro
   readonly getOtherScenario?: (scenario: Scenario) => Scenario;
 };
 
-/** Sets up the scenarios on two running clusters, and measures the clusters in turn. */
+/**
+ * Sets up the scenarios on two running clusters, and measures the clusters in turn.
+ *
+ * @throws {BenchmarkError} If a request fails, also during a warm-up. An error takes less time than a result.
+ */
 export async function compareClusters(
   targets: readonly ComparedCluster[],
   options: RoundOptions,
@@ -130,9 +135,10 @@ async function compare(
   } finally {
     for (const each of clients) each.close();
   }
-  for (const [at, { refusals }] of clients.entries())
-    for (const [reason, count] of Object.entries(refusals.toJson()))
-      report(`${scenario}: ${names[at]} failed ${count} times: ${reason}`);
+  const failures = clients.flatMap(({ refusals }, at) =>
+    Object.entries(refusals.toJson()).map(([reason, count]) => `${names[at]} failed ${count} times: ${reason}`),
+  );
+  if (failures.length > 0) throw new BenchmarkError(`the comparison of ${scenario} is void: ${failures.join('; ')}`);
   return { scenario, results, figures: summarizeRounds(names, results) };
 }
 

@@ -173,7 +173,7 @@ async function runChart(args: BenchmarkArgs, report: (line: string) => void): Pr
   const options: ClusterComparisonOptions = {
     getLoad: (scenario) => parseLoadShape(args, scenario),
     nodes: 3,
-    seconds: 3,
+    seconds: 10,
     rounds: 5,
     scenarios: [...chartLabels.keys()],
     warmUpSeconds: 60,
