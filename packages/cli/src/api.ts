@@ -49,7 +49,7 @@ interface UploadBody {
 
 /** An HTTP API client for one node at a time. Failed requests throw a `CliError`. */
 export interface ApiClient {
-  /** The address that received the last request, or else the first one. */
+  /** The address that received the last request, or else the first one, whose node may be down. */
   readonly address: string;
   /** Selects the node for the next requests, and returns its address. */
   readonly selectAddress: () => Promise<string>;
@@ -125,6 +125,14 @@ export function createApiClient(settings: ClientSettings): ApiClient {
     inNamespace: (path) => apiFor({ ...current, namespace: resolveNamespacePath(current.namespace, path) }),
   });
   return apiFor(settings);
+}
+
+/**
+ * Replaces a list of addresses with that of a node that serves, for a client or link that takes only one.
+ * If none serves, it selects a listed one, whose requests then report the reason.
+ */
+export async function selectServingNode(settings: ClientSettings): Promise<ClientSettings> {
+  return { ...settings, address: await createApiClient(settings).selectAddress() };
 }
 
 const methods: { readonly [O in Operation]: string } = {

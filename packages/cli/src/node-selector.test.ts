@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { createTerminal, runCli } from './run-cli.fixture.ts';
@@ -7,13 +7,14 @@ import { restrictTokenToAddress } from './token-source.ts';
 
 /**
  * Runs a command with two nodes, of which the first has the given health status and error code.
- * Lists the writes that they receive.
+ * Lists the writes that they receive. `SECOND` stands for the second node's address, in the command and in the result.
  */
 async function run(line: string, health: number | 'hung', code = 'sealed') {
   const writes: string[] = [];
   const memberReads: string[] = [];
+  let bodies = '';
   const start = async (name: string): Promise<string> => {
-    const server = createServer(({ method, url = '' }, response) => {
+    const respond: RequestListener = ({ method, url = '' }, response) => {
       if (method === 'PUT') writes.push(name);
       if (url.includes('sys/cluster/members')) {
         memberReads.push(name);
@@ -23,13 +24,21 @@ async function run(line: string, health: number | 'hung', code = 'sealed') {
       else if (code === 'hung' && writes.length > 0) response.writeHead(503).end();
       else if (!url.includes('sys/health')) response.writeHead(503, { 'X-Lockstep-Error': code }).end();
       else if (health !== 'hung') response.writeHead(health).end();
+    };
+    const server = createServer((request, response) => {
+      request.on('data', (chunk: Buffer) => (bodies += chunk.toString()));
+      request.on('end', () => respond(request, response));
     });
     await once(server.listen(0, '127.0.0.1'), 'listening');
     onTestFinished(() => server.close().closeAllConnections());
     return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   };
-  const environment = { LOCKSTEP_ADDR: `${await start('first')},${await start('second')}`, LOCKSTEP_TOKEN: 't' };
-  return { ...(await runCli(line, createTerminal('/nonexistent', environment))), writes, memberReads };
+  const first = await start('first');
+  const second = await start('second');
+  const environment = { LOCKSTEP_ADDR: `${first},${second}`, LOCKSTEP_TOKEN: 't', VAULT_TOKEN: 't' };
+  const result = await runCli(line.replace('SECOND', second), createTerminal('/nonexistent', environment));
+  const transcript = (result.out + result.err + bodies).replaceAll(second, 'SECOND');
+  return { ...result, writes, memberReads, transcript };
 }
 
 test.each([503, 'hung'] as const)('sends no write to a node whose health is %s', async (health) => {
@@ -63,6 +72,14 @@ test.each([
 
 test('doctor checks the cluster through a node that serves', async () => {
   expect((await run('doctor', 503)).memberReads).toEqual(['second']);
+});
+
+test.each([
+  ['console --no-open', 'SECOND/ui/'],
+  ['login --method=oidc callbackmode=direct', '"redirect_uri":"SECOND/v1/'],
+  ['import vault --from=SECOND', 'the source and the destination are both SECOND'],
+])('%s uses the address of a node that serves', async (line, expected) => {
+  expect((await run(line, 503)).transcript).toContain(expected);
 });
 
 test("sends a context's token only if the context has every address", () => {

@@ -1,6 +1,6 @@
 import { parseAddress } from '@lockstep/client/addresses';
 import type { Command } from 'commander';
-import { type ApiClient, createApiClient } from '../api.ts';
+import { type ApiClient, createApiClient, selectServingNode } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { formatValue } from '../output.ts';
@@ -28,7 +28,7 @@ export function buildConsoleCommand(connect: SessionFactory): Command {
       const { settings, terminal } = connect(self);
       if (settings.wrapTtl !== undefined)
         throw createLocalError('console does not support --wrap-ttl', 'Remove it. The link already works only once.');
-      const api = createApiClient({ ...settings, wrapTtl: linkTtl });
+      const api = createApiClient({ ...(await selectServingNode(settings)), wrapTtl: linkTtl });
       const page = buildConsoleUrl(api.address) + formatQuery(api.namespace.slice(0, -1));
       const handover = await createHandover(api);
       if (handover === undefined) {

@@ -15,7 +15,7 @@ import { switchOverMount } from '@lockstep/importer/switch-over';
 import { takeOverMounts, takeOverOneMount } from '@lockstep/importer/take-over';
 import { reportUnsupportedPathsInAuditLog } from '@lockstep/importer/used-paths';
 import { type Command, Option } from 'commander';
-import { createApiClient } from '../api.ts';
+import { createApiClient, selectServingNode } from '../api.ts';
 import { command } from '../command.ts';
 import { askForConfirmation } from '../confirm.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
@@ -249,7 +249,9 @@ async function connect(options: ImportOptions, terminal: Terminal): Promise<Conn
   const sourceNamespace = parseNamespacePath(options.fromNamespace ?? (BAO_NAMESPACE || VAULT_NAMESPACE));
   // A tenant's policies and logins must not reach the root namespace by default: there they would govern the cluster.
   const namespace = findNamespaceSetting(options, { ...terminal, environment }) ?? sourceNamespace;
-  const settings = resolveClientSettings({ ...options, namespace }, { ...terminal, environment });
+  const settings = await selectServingNode(
+    resolveClientSettings({ ...options, namespace }, { ...terminal, environment }),
+  );
   if (options.forward === true && `${sourceNamespace}${settings.namespace}` !== '')
     throw createLocalError(
       '--forward works only in the root namespace',

@@ -24,7 +24,8 @@ export async function loginWithOidc(input: LoginInput): Promise<NodeResponse> {
   if (mode === 'client') return await loginWithLocalCallback(input);
   if (mode !== 'direct' && mode !== 'device')
     throw createLocalError(`callbackmode must be client, direct or device, not "${mode}"`);
-  const directCallbackUrl = `${input.session.api.address.replace(/\/+$/, '')}/v1${buildMountCallbackPath(input)}`;
+  const address = await input.session.api.selectAddress();
+  const directCallbackUrl = `${address.replace(/\/+$/, '')}/v1${buildMountCallbackPath(input)}`;
   const nonce = newNonce();
   const { state, poll_interval: interval } = await startAuthorization(input, {
     redirectUri: mode === 'direct' ? directCallbackUrl : '',

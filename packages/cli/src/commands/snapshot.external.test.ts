@@ -158,7 +158,8 @@ test("restore --path restores only the given paths, with the caller's permission
     if (status >= 300) throw new Error(`${path}: ${text}`);
   };
   const config = `--config=${real.configFile}`;
-  const settings = { LOCKSTEP_ADDR: real.http, LOCKSTEP_TOKEN: real.rootToken };
+  // The first node is lost.
+  const settings = { LOCKSTEP_ADDR: `http://127.0.0.1:1,${real.http}`, LOCKSTEP_TOKEN: real.rootToken };
   await put('sys/mounts/two', { type: 'kv', options: { version: '2' } });
   await put('sys/mounts/one', { type: 'kv' });
   await put('sys/auth/approle', { type: 'approle' });

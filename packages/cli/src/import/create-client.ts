@@ -5,9 +5,13 @@ import { buildNamespaceHeader } from '../api.ts';
 import { createLocalError } from '../failure.ts';
 import { selectGatewayHeaders } from '../gateway-headers.ts';
 import type { ClientSettings } from '../settings.ts';
-import { defaultPort, splitAddresses } from '../token-source.ts';
+import { defaultPort } from '../token-source.ts';
 
-/** Creates a client from CLI settings. `tokenName` is the environment variable to suggest if the token is missing. */
+/**
+ * Creates a client for one server. `selectServingNode` reduces a cluster's addresses to one.
+ *
+ * @param tokenName - The environment variable to suggest if the token is missing.
+ */
 export function createClientFromSettings(
   settings: ClientSettings,
   tokenName: string,
@@ -25,7 +29,7 @@ export function openConnectionPool(settings: ClientSettings): HttpNodeConnection
     const ca = caFile === undefined ? undefined : loadCaPem({ caFile });
     const gatewayHeaders = selectGatewayHeaders(settings);
     const tls = { ca, skipVerify, selectProxy, gatewayHeaders, ...(serverName === undefined ? {} : { serverName }) };
-    return openHttpNodeConnectionPool(parseAddress(splitAddresses(address)[0], defaultPort), tls);
+    return openHttpNodeConnectionPool(parseAddress(address, defaultPort), tls);
   } catch (error) {
     throw createLocalError(error instanceof Error ? error.message : String(error));
   }

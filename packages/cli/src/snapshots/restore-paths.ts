@@ -16,6 +16,7 @@ import { parseMounts, getKvVersion } from '@lockstep/importer/mounts';
 import { importObject, importObjects } from '@lockstep/importer/objects';
 import { importPolicy } from '@lockstep/importer/policies';
 import { ImportReport } from '@lockstep/importer/report';
+import { selectServingNode } from '../api.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import type { ClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
@@ -36,7 +37,7 @@ export async function restorePaths(
   settings: ClientSettings,
   options: RestorePathsOptions,
 ): Promise<ImportReport> {
-  const to = createClientFromSettings(settings, 'LOCKSTEP_TOKEN');
+  const to = createClientFromSettings(await selectServingNode(settings), 'LOCKSTEP_TOKEN');
   const report = new ImportReport((line) => terminal.printError(`${line}\n`));
   // Validate the token before prompting for key shares.
   if ((await to.request('GET', 'auth/token/lookup-self').catch(rethrowTokenError)) === undefined)
