@@ -24,7 +24,9 @@ afterAll(() => site.close());
 
 test.each(['vm', 'nginx', 'api-key', 'kubernetes', 'ci'])('%s.md has three steps, and no policy or role', (name) => {
   expect(readGuide(name).match(/^## \d/gm)).toEqual(['## 1', '## 2', '## 3']);
-  expect(listBlocks(readGuide(name)).filter(({ text }) => /policy|policies|\brole\b/.test(text))).toEqual([]);
+  // That section is optional, and has a part for an administrator.
+  const required = readSections(name, /^(?!Migrate, release and wait)/);
+  expect(listBlocks(required).filter(({ text }) => /policy|policies|\brole\b/.test(text))).toEqual([]);
 });
 
 test("the README's service receives a key and a database account", async () => {
@@ -137,6 +139,35 @@ describe('on a host', () => {
     expect(await site.followAsAdministrator(readSections('history', /^(# See|Policies)/))).toMatch(
       /Version 1, created .*ann.*Success!/s,
     );
+  });
+
+  test('a CI job migrates, releases a version and waits for it, with a token that can do nothing else', async () => {
+    const section = readSections('ci', /^Migrate/);
+    await site.follow(section);
+    await site.runAsAdministrator('lockstep apply -f rollout-role.yaml');
+    await site.run(`
+      lockstep kv put secret/shop/release version=1
+      sed -i 's|^    env:$|&\\n      RELEASE: secret/shop/release|' orders.yaml
+      lockstep apply -f orders.yaml -f release.yaml
+      echo 'echo "migrated as $DB_USERNAME"' > migrate; chmod +x migrate`);
+    const runJob = (script: string, branch = 'main'): Promise<string> =>
+      site.run(script, {
+        HOME: '/nonexistent',
+        LOCKSTEP_ADDR: `https://127.0.0.1:1,${site.node.http}`,
+        GITHUB_ACTIONS: 'true',
+        GITHUB_SHA: 'c0ffee',
+        ACTIONS_ID_TOKEN_REQUEST_URL: `${site.issuer}/token`,
+        ACTIONS_ID_TOKEN_REQUEST_TOKEN: `repository=acme/shop&ref=refs/heads/${branch}`,
+      });
+    const steps: readonly { readonly run: string }[] = parseYaml(listBlocks(section).at(-1)?.text ?? '');
+    const output = await runJob(steps.map(({ run }) => run).join('\n'));
+    expect(output).toMatch(/^migrated as v-.*The rollout of shop-orders is complete/s);
+    expect(await site.runOnHost('cat $(find /run -path "*/shop-orders/env")')).toMatch(/RELEASE_VERSION=.?c0ffee/);
+
+    const wait = steps.at(-1)?.run ?? '';
+    await expect(runJob(wait, 'other')).rejects.toThrow('cannot log in');
+    await expect(runJob(wait.replace('--wait=10m', '--now'))).rejects.toThrow('permission denied');
+    await expect(runJob(wait.replace(/--login \S+/, '--service shop-release'))).rejects.toThrow('docs/services/ci.md');
   });
 
   test('add-service refuses a program that soon exits or fails its check, and gives its user a home', async () => {

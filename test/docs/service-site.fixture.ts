@@ -64,13 +64,18 @@ export class ServiceSite {
   /** Returns a page with this site's addresses in place of its examples. */
   readPage(page: string): string {
     const { port } = this.postgresql;
-    return readGuidePage(page)
-      .replaceAll('db.example.com:5432/shop?sslmode=verify-full', `127.0.0.1:${port}/postgres`)
-      .replaceAll(/^.*db-ca\.pem.*\n/gm, '')
-      .replaceAll('https://token.actions.githubusercontent.com', this.issuer)
-      .replaceAll('https://lockstep.example.com:8200', this.node.http)
-      .replaceAll(/username=ann$/gm, '$& password=example')
-      .replaceAll('listen 443', `listen 127.0.0.1:${this.#httpsPort}`);
+    return (
+      readGuidePage(page)
+        .replaceAll('db.example.com:5432/shop?sslmode=verify-full', `127.0.0.1:${port}/postgres`)
+        .replaceAll(/^.*db-ca\.pem.*\n/gm, '')
+        .replaceAll('https://token.actions.githubusercontent.com', this.issuer)
+        .replaceAll('https://lockstep.example.com:8200', this.node.http)
+        // The first two nodes of a list are down.
+        .replaceAll(/https:\/\/[ab]\.example\.com:8200/g, 'https://127.0.0.1:1')
+        .replaceAll('https://c.example.com:8200', this.node.http)
+        .replaceAll(/username=ann$/gm, '$& password=example')
+        .replaceAll('listen 443', `listen 127.0.0.1:${this.#httpsPort}`)
+    );
   }
 
   /** Returns the sections of a page whose headings match. */

@@ -9,7 +9,7 @@ import { workloadNamePattern, workloadNameRule } from '@lockstep/agent/workload/
 import { shuffleAddresses } from '@lockstep/client/addresses';
 import type { ClientOptions } from '@lockstep/client/client';
 import { serviceRolePrefix } from '@lockstep/service/names';
-import { CliError, createLocalError } from './failure.ts';
+import { CliConnectionError, CliError, createLocalError } from './failure.ts';
 import { selectStandardProxy } from './proxy-variables.ts';
 import type { GlobalOptions } from './settings.ts';
 import type { Terminal } from './terminal.ts';
@@ -94,6 +94,7 @@ export function addServiceHint(
   hasToken: boolean,
 ): unknown {
   if (service === undefined || !(error instanceof CliError)) return error;
+  const hasConnected = !(error instanceof CliConnectionError);
   const hints = [
     error.hint,
     login.kind === 'none' && login.missing !== undefined
@@ -102,10 +103,10 @@ export function addServiceHint(
     login.kind === 'none' && !hasToken
       ? 'This machine has no login. On a host, run lockstep agent enroll; on a workstation, run lockstep login.'
       : undefined,
-    login.kind === 'none'
-      ? undefined
-      : `To see why a login or read was refused, run: lockstep service status ${service}`,
-    `To find what the service "${service}" lacks, run: lockstep service check ${service}`,
+    hasConnected && login.kind !== 'none'
+      ? `To see why a login or read was refused, run: lockstep service status ${service}`
+      : undefined,
+    hasConnected ? `To find what the service "${service}" lacks, run: lockstep service check ${service}` : undefined,
   ];
   return new CliError(error.exitCode, error.message, hints.filter(Boolean).join('\n'));
 }

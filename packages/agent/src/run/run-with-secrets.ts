@@ -1,6 +1,7 @@
 import { closeSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Client, ClientOptions } from '@lockstep/client/client';
+import type { EndpointPool } from '@lockstep/client/endpoints/endpoint-pool';
 import { openHttpClient } from '@lockstep/client/http-client';
 import { RequestError } from '@lockstep/client/request-error';
 import { type BackgroundError, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
@@ -49,7 +50,7 @@ export interface RunOptions {
   readonly relayLogin?: LoginMethod | undefined;
   readonly relayStatusAddress?: RelaySetOptions['statusAddress'];
   readonly mappings: readonly Mapping[] | ReadMappings;
-  /** If true, `VAULT_TOKEN` is a variable with the token of the run. */
+  /** If true, `VAULT_TOKEN` is a variable with the token of the run, and `VAULT_ADDR` with the node in use. */
   readonly passesToken?: boolean;
   /** The program and its arguments. */
   readonly command: readonly string[];
@@ -95,6 +96,7 @@ export async function runWithSecrets(options: RunOptions): Promise<CommandResult
 class Run {
   readonly #options: RunOptions;
   readonly #client: Client;
+  readonly #endpoints: EndpointPool;
   readonly #sources: RunSources;
   readonly #startCancelled = new AbortController();
   readonly #requestsCancelled = new AbortController();
@@ -123,6 +125,7 @@ class Run {
     );
     const client = openHttpClient(options.connection);
     const connection = { ...options.connection, endpoints: client.endpoints };
+    this.#endpoints = client.endpoints;
     client.endpoints.probeFirst();
     const { signal } = this.#requestsCancelled;
     this.#client = {
@@ -194,9 +197,11 @@ class Run {
     while (this.#expiry === undefined) {
       restoreOpenFilesLimit(inheritance);
       onValues?.([...this.#variables].flatMap(([name, value]) => (this.#sources.isLiteral(name) ? [] : value)));
+      // Vault's clients take one address. A failover is no reason for a restart, so it is not one of the variables.
+      const address = this.#options.passesToken === true ? { VAULT_ADDR: this.#endpoints.current.address.text } : {};
       this.#process = new CommandProcess(
         command,
-        { ...environment, ...Object.fromEntries(this.#variables) },
+        { ...environment, ...address, ...Object.fromEntries(this.#variables) },
         descriptors,
       );
       if (!this.#relays.isEmpty) raiseOpenFilesLimit(inheritance);

@@ -41,6 +41,34 @@ test('one error names all reserved variables, and its commands consent to them f
   expect((await shell(run)).err).toContain('secret/ruby would set JAVA_OPTS, which is reserved');
 });
 
+describe('--keep-token with --login', async () => {
+  await root.write('sys/auth/approle', { type: 'approle' });
+  await root.write('auth/approle/role/job', { bind_secret_id: false, token_bound_cidrs: ['127.0.0.1/32'] });
+  await root.write('auth/approle/role/job/role-id', { role_id: 'job' });
+  const login = '--login approle,role_id=job';
+  const lost = 'http://127.0.0.1:1';
+
+  test("passes the login's token instead of the user's, and needs no mapping", async () => {
+    const lookup = 'lockstep read --field=path auth/token/lookup-self';
+    const script = `LOCKSTEP_TOKEN=$VAULT_TOKEN lockstep run ${login} --keep-token -- ${lookup}`;
+    expect(await shell(script)).toMatchObject({ code: 0, out: 'auth/approle/login' });
+    expect((await shell(`lockstep run ${login} -- true`)).err).toContain('no secrets are mapped');
+  });
+
+  test("gives Vault's clients a node that serves, Lockstep all nodes, and neither an inherited address", async () => {
+    const inherited = 'LOCKSTEP_ADDR=http://127.0.0.1:2 BAO_ADDR=http://127.0.0.1:2';
+    const run = `lockstep run --address=${lost},${node.http} ${login} --keep-token`;
+    const { out } = await shell(`${inherited} ${run} -- printenv VAULT_ADDR LOCKSTEP_ADDR BAO_ADDR`);
+    expect(out).toBe(`${node.http}\n${lost},${node.http}\n`);
+  });
+
+  test('does not blame the service if no node can be reached', async () => {
+    const { err } = await shell(`VAULT_CLIENT_TIMEOUT=1 lockstep run --address=${lost} ${login} --service job -- true`);
+    expect(err).toContain('cannot connect');
+    expect(err).not.toContain('lockstep service');
+  });
+});
+
 describe('.lockstep-env', () => {
   function createProject(): { readonly outer: string; readonly project: string; readonly inner: string } {
     const outer = mkdtempSync(join(node.folder, 'outer-'));

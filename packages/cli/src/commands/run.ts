@@ -9,6 +9,7 @@ import { parseRelayOption } from '@lockstep/agent/run/relay-option';
 import type { Mapping } from '@lockstep/service/delivery/file-spec';
 import { type RunOptions, runWithSecrets } from '@lockstep/agent/run/run-with-secrets';
 import type { ServiceMappingsOptions } from '@lockstep/agent/run/service-mappings';
+import type { ClientOptions } from '@lockstep/client/client';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import { getServicePath } from '@lockstep/service/names';
 import { isPipe } from '@lockstep/platform/files';
@@ -30,7 +31,6 @@ import {
   tokenVariables,
 } from '../run-connection.ts';
 import { agentConfigDefault, isServiceIdentity, type LoginFlags } from '../run-login.ts';
-import { splitAddresses } from '../token-source.ts';
 import type { ClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { readTextFile } from '../text-input.ts';
@@ -109,7 +109,7 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     )
     .option(
       '--keep-token',
-      "leave LOCKSTEP_TOKEN, VAULT_TOKEN, BAO_TOKEN and GitLab's ID token in the command's environment; after a login as a service, set VAULT_TOKEN to its token instead",
+      "leave LOCKSTEP_TOKEN, VAULT_TOKEN, BAO_TOKEN and GitLab's ID token in the command's environment; after a login, set VAULT_TOKEN to its token instead",
     )
     .option(
       '--mask',
@@ -139,11 +139,14 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
     );
   const inherited = parseInheritance(terminal.environment, log);
   const keepsToken = flags.keepToken === true;
-  const passesToken = keepsToken && flags.service !== undefined && login !== undefined;
+  const passesToken = keepsToken && login !== undefined;
+  const connection = toConnection(access);
   const kept = keepsToken
     ? inherited.environment
     : removeVariables(inherited.environment, [...tokenVariables, ...headerVariables, ...(variables ?? [])]);
-  const environment = passesToken ? { ...removeVariables(kept, tokenVariables), ...toVaultVariables(settings) } : kept;
+  const environment = passesToken
+    ? { ...removeVariables(kept, tokenVariables), ...toClusterVariables(connection, settings) }
+    : kept;
   const reviewVariables = (resolved: readonly ResolvedVariable[]): boolean => {
     if (flags.explain === true) {
       terminal.print(formatVariableSources(resolved, environment));
@@ -160,7 +163,7 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
       restart: parseRestart(flags),
       stopTimeoutMs: parseMs('--stop-timeout', flags.stopTimeout ?? '10s'),
       connection: {
-        ...toConnection(access),
+        ...connection,
         ...(flags.learnMembers === false && { learnMembers: false }),
       },
       login,
@@ -225,7 +228,8 @@ function readMappings(flags: RunFlags, home: string, log: (message: string) => v
   if (found !== undefined) log(`using ${found}`);
   const files = (found === undefined ? file : [found]).map((name) => ({ name, text: readTextFile(name) }));
   const mappings = parseMappings(files, env, relay.map(parseRelayOption));
-  if (mappings.length > 0 || service !== undefined) return mappings;
+  const needsOnlyToken = flags.login !== undefined && flags.keepToken === true;
+  if (mappings.length > 0 || service !== undefined || needsOnlyToken) return mappings;
   throw createLocalError(
     'no secrets are mapped',
     `Add --service NAME or --env PREFIX=PATH, or put such lines in ${mappingFileName}.`,
@@ -250,11 +254,23 @@ function parseMs(option: string, text: string): number {
   return seconds * 1_000;
 }
 
-/** An inherited `VAULT_ADDR` may name another server, which must not receive the service's token. */
-function toVaultVariables({ address, namespace, caFile }: ClientSettings): Environment {
-  // Vault's clients take one address.
-  const [first] = splitAddresses(address);
-  return { VAULT_ADDR: first, VAULT_NAMESPACE: namespace || undefined, ...(caFile && { VAULT_CACERT: caFile }) };
+/**
+ * Points the command's clients at the cluster of the login. An inherited variable may name another server, which must
+ * not receive the token. `runWithSecrets` adds `VAULT_ADDR`, once it knows a node that serves.
+ */
+function toClusterVariables(
+  { addresses, fallbackAddresses = [] }: ClientOptions,
+  { namespace, caFile }: ClientSettings,
+): Environment {
+  return {
+    LOCKSTEP_ADDR: [...addresses, ...fallbackAddresses].join(),
+    VAULT_NAMESPACE: namespace || undefined,
+    ...(caFile && { LOCKSTEP_CACERT: caFile, VAULT_CACERT: caFile }),
+    // These would take precedence over Vault's variables.
+    BAO_ADDR: undefined,
+    BAO_NAMESPACE: undefined,
+    LOCKSTEP_NAMESPACE: undefined,
+  };
 }
 
 /** Returns the exit code that a shell would report for the command, or ends this process with the command's signal. */

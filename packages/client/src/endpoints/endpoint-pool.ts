@@ -76,6 +76,11 @@ export class EndpointPool {
     return this.#list.all.length;
   }
 
+  /** The endpoint in use. Unlike `select`, this does not wait for a failover. */
+  get current(): Endpoint {
+    return this.#current;
+  }
+
   /** Returns the endpoint for the next attempt. During a failover, it waits at most `waitMs` for a better one. */
   async select(waitMs = Infinity, signal?: AbortSignal): Promise<Endpoint> {
     if (this.#failover !== undefined) await waitAtMost(this.#failover, waitMs, { ref: true, signal });
