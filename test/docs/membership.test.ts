@@ -74,7 +74,7 @@ test('every command of docs/operations/membership.md works', async () => {
   expect(stdout).toMatch(/node-2 +voter/);
   expect(stdout).toContain('Success! node-3 is a learner.');
   expect(stdout).toContain('Success! The node has left: it can be stopped.');
-  expect(stdout).toContain('Success! node-3 is no longer a member.');
+  expect(stdout).toContain("Success! node-3 is no longer a member.\nKeep the node's audit files");
   expect(stdout).toMatch(/node-2, rack 2\n/);
   expect(stdout).toMatch(/The cluster is (not )?healthy: \d healthy voters may be lost\./);
   expect(stdout).toMatch(/dead_server_last_contact_threshold +12h0m0s/);

@@ -92,3 +92,11 @@ test('verifies a log that spans a replaced data disk, and still detects tamperin
   expect(await verify([...modified, ...after])).toMatch(/^2 .*does not match the hash recorded by the cluster/);
   expect(await verify([...before, ...after, ...readLines(second)])).toMatch(/^2 .*verify one device at a time/);
 });
+
+test('warns of a removed node, unless the period begins after the removal', async () => {
+  const warning = /WARNING! the requests to the removed node \d+ may be missing/;
+  expect((await audit('query', '--since', '1h')).err).toMatch(warning);
+  expect((await audit('query', '--node', 'node-1')).err).toMatch(warning);
+  const later = await audit('query', '--node', 'node-1', '--since', new Date().toISOString());
+  expect([later.code, later.err]).toEqual([0, expect.not.stringContaining('WARNING')]);
+});

@@ -16,6 +16,8 @@ import { readFileOrStdin } from '../text-input.ts';
 import { formatFittedTable } from '../terminal-width.ts';
 import { createWaitOption, Wait, type WaitOptions } from '../wait.ts';
 
+const keepAuditFilesNotice = "Keep the node's audit files, because lockstep audit query no longer searches them.";
+
 /** Builds the `lockstep cluster` command, which manages cluster membership. */
 export function buildClusterCommand(connect: SessionFactory, terminal: Terminal): Command {
   const cmd = command('cluster', 'manage cluster members', [
@@ -34,17 +36,17 @@ export function buildClusterCommand(connect: SessionFactory, terminal: Terminal)
     buildMembershipChangeCommand(connect, {
       name: 'promote',
       summary: 'promote a learner to voter',
-      done: 'is a voter',
+      done: 'is a voter.',
     }),
     buildMembershipChangeCommand(connect, {
       name: 'demote',
       summary: 'demote a voter to learner',
-      done: 'is a learner',
+      done: 'is a learner.',
     }),
     buildMembershipChangeCommand(connect, {
       name: 'remove',
       summary: 'remove a node permanently',
-      done: 'is no longer a member',
+      done: `is no longer a member.\n${keepAuditFilesNotice}`,
     }),
     transfer(connect),
     leave(connect),
@@ -242,7 +244,7 @@ export function buildMembershipChangeCommand(
     .action(async (node: string, options: ChangeOptions, self: Command) => {
       const session = connect(self);
       const response = await session.api.call('write', `sys/cluster/${route}`, { node, ...changeFields(options) });
-      printPlan(session, response, `Success! ${node} ${spec.done}.`);
+      printPlan(session, response, `Success! ${node} ${spec.done}`);
     });
 }
 
@@ -255,7 +257,7 @@ function leave(connect: SessionFactory): Command {
   ).action(async (options: ChangeOptions, self: Command) => {
     const session = connect(self);
     const response = await session.api.call('write', 'sys/cluster/leave', changeFields(options));
-    printPlan(session, response, 'Success! The node has left: it can be stopped.');
+    printPlan(session, response, `Success! The node has left: it can be stopped.\n${keepAuditFilesNotice}`);
   });
 }
 

@@ -115,7 +115,7 @@ function createRemovedError(folder: NodeFolder): CliError {
   return new CliError(
     exitCodeRemoved,
     `the node in ${folder.path} was removed from its cluster`,
-    'Delete that folder, because it still has the seal key and the data. To join again, use --join with a new invitation.',
+    'Keep a copy of audit/, and delete that folder, because it still has the seal key and the data. To join again, use --join with a new invitation.',
   );
 }
 

@@ -4,6 +4,7 @@ import type { Feature } from '../../feature.ts';
 import { auditEngine } from '@lockstep/engine-system/audit/engine';
 import { type AuditRouteOptions, createAuditDeviceRoutes } from './device-routes.ts';
 import { createAuditPathResolver } from './query-route.ts';
+import { warnOfRemovedMembers } from './removed-members.ts';
 import { logTaskFailure } from '../../../telemetry/log.ts';
 
 interface Dependencies {
@@ -13,10 +14,11 @@ interface Dependencies {
 
 export const auditFeature: Feature<unknown, Dependencies> = {
   records: [{ mount: 'audit', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'kept' }],
-  routes: ({ runtime, auditDevices }) => {
+  routes: ({ runtime, consensus, auditDevices }) => {
     const resolvePath = createAuditPathResolver(runtime);
+    const search = warnOfRemovedMembers(auditDevices.search, runtime, consensus);
     return [
-      { mount: 'audit', engine: createAuditDeviceRoutes({ ...auditDevices, resolvePath, newId: randomUUID }) },
+      { mount: 'audit', engine: createAuditDeviceRoutes({ ...auditDevices, search, resolvePath, newId: randomUUID }) },
       { mount: 'audit', engine: auditEngine },
     ];
   },

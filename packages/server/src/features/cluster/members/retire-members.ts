@@ -6,7 +6,7 @@ import { deriveMemberPrincipal } from '@lockstep/auth/token/links';
 import { type NodeId, rootNamespace } from '@lockstep/contract/ids';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../../limits.ts';
-import type { LogWriter } from '../../../request/runtime-interfaces.ts';
+import type { LogWriter, StateReader } from '../../../request/runtime-interfaces.ts';
 
 /** Retires those of the removed members that have no retirement, which a restore or an expiry may have deleted. */
 export async function retireMembers(runtime: LogWriter, removed: readonly NodeId[]): Promise<void> {
@@ -23,4 +23,13 @@ export async function retireMembers(runtime: LogWriter, removed: readonly NodeId
     return { mount, factVersion: runtime.factVersion, fact };
   });
   await runtime.recordFacts({ facts, expects: [] }, deadline);
+}
+
+/**
+ * Returns a cluster time by which a removed member had left, or undefined if it is not retired yet. The time can be
+ * much later than the removal, because an expired retirement is repeated.
+ */
+export function findRetiredMs(runtime: StateReader, node: NodeId): number | undefined {
+  const retirement = findRetirement(runtime.state(clusterMounts.token), deriveMemberPrincipal(node));
+  return retirement && retirement.blockedMs - runtime.time.offsetMs;
 }
