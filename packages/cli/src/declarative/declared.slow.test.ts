@@ -319,3 +319,15 @@ test('export leaves a readable secret unmanaged', async () => {
   expect(out).not.toContain('azure');
   expect((await lockstep('drift', out)).out).toBe('Nothing differs.\n');
 });
+
+test('changes nothing if the mount of an object is neither enabled nor declared', async () => {
+  const file = `
+policies: { early: 'path "a" { capabilities = ["read"] }' }
+objects:
+  forgotten/roles/web: { ttl: 1h }
+  auth/forgotten/role/web: { token_ttl: 1h }`;
+  const { code, err } = await lockstep('apply', file);
+  expect(err).toMatch(/: forgotten\/roles\/web: no mount has this path/);
+  expect(err).toMatch(/: auth\/forgotten\/role\/web: no mount has this path/);
+  expect([code, await node.client.status('GET', 'sys/policies/acl/early')]).toEqual([1, 404]);
+});

@@ -16,6 +16,7 @@ import { pluginHandler, isPluginMount } from './kinds/plugins.ts';
 import { serviceHandler } from './kinds/services.ts';
 import type { DeclaredResource } from './declared-resource.ts';
 import { type GrantContext, listMissingGrants, warnOfUngrantedCa } from './key-grants.ts';
+import { listUnmountedPaths } from './missing-mounts.ts';
 import { type KeptResource, planPruning, type PruneOptions } from './prune/plan-pruning.ts';
 import { addDefaultPolicy, requireReplaceableMount } from './prune/undeclared.ts';
 import { isDeclaredService } from './services/declared-service.ts';
@@ -182,7 +183,14 @@ async function planNamespace(
       if (step?.kind === 'create' && step.declared?.kind === 'mount') planned.push(getMountPath(step.declared));
     }
   }
-  return steps;
+  if (isNewNamespace) return steps;
+  const newObjects = steps
+    .filter(({ kind, declared }) => kind === 'create' && declared?.kind === 'object')
+    .map(({ path }) => path)
+    .filter((path) => !planned.some((mount) => `${path}/`.startsWith(mount)));
+  const unmounted = await listUnmountedPaths(api, newObjects);
+  const obstacles = ['no mount has this path; declare one under mounts or auth'];
+  return steps.map((step) => (unmounted.has(step.path) ? { ...step, obstacles } : step));
 }
 
 /** Returns the path, with a trailing slash, at which a `mount` resource serves requests. */
