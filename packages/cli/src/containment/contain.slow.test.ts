@@ -76,6 +76,12 @@ test('exits with 0 once all is revoked, and keeps listing a secret after its rep
   });
 });
 
+test('tells the operator to replace a secret that the person only wrote', async () => {
+  const { token } = await createPerson('eve');
+  await succeed('kv put secret/typed key=known', undefined, token);
+  expect(await succeed('contain offboard -dry-run eve')).toMatch(/^Review .*secret\/typed.*Replace any secret/ms);
+});
+
 test('names the logins that a release allows again, and needs a confirmation', async () => {
   const { token } = await createPerson('kim');
   const login = 'write auth/userpass/login/kim password=password';

@@ -95,7 +95,14 @@ const titleWidth = 18;
 /** A longer path does not widen the other rows. */
 const pathWidthMax = 60;
 /** The kinds whose next step does not follow from the title of their list. */
-const explainedKinds: readonly ExposedItem['kind'][] = ['key', 'id-token', 'service', 'owner-record', 'entity'];
+const explainedKinds: readonly ExposedItem['kind'][] = [
+  'key',
+  'id-token',
+  'service',
+  'owner-record',
+  'entity',
+  'change',
+];
 
 /** Formats the three lists in common columns, with each title in its list's first row. */
 function formatExposures(lists: ContainmentLists, limit: number): string {

@@ -57,7 +57,10 @@ const itemKinds: Record<json.ExposedItem['kind'], readonly [list: ListName, acti
   service: ['review', 'Check it with `lockstep service history`. The service keeps running until someone deletes it.'],
   'owner-record': ['review', 'Check the places and services that it allows. It applies until someone changes it.'],
   entity: ['review', 'This entity has logged in with the same credential. Contain it, unless it is another client.'],
-  change: ['review', 'Find these requests in the audit log, and undo what is hostile. The block does not undo them.'],
+  change: [
+    'review',
+    'Find it in the audit log, and undo it if it is hostile. Replace any secret whose value it wrote.',
+  ],
 };
 
 export async function readStatus(
