@@ -97,7 +97,8 @@ function serviceHint(request: string, status: number, subcode: string): string |
   if (path === undefined) return undefined;
   if (status === 404) return 'To see what exists, run lockstep service list.';
   return subcode === 'policy'
-    ? `The token's policies do not allow this request on ${path}. A team's policy usually covers only the names with its prefix, such as shop-*.`
+    ? `The token's policies do not allow this request on ${path}. A team's members can usually use the names with its prefix, such as shop-*.\n` +
+        "A service's own token can use no name. A CI job needs another role for this request: see docs/services/ci.md."
     : undefined;
 }
 
@@ -144,7 +145,8 @@ function denialHint(subcode: string, settings: ClientSettings): string {
     );
   if (settings.token === undefined) return source;
   return subcode === 'policy'
-    ? `${source} It is valid, but its policies do not allow this request in this namespace.\nlockstep token lookup shows its policies and namespace. Ask an administrator for access.`
+    ? `${source} It is valid, but its policies do not allow this request in this namespace.\nlockstep token lookup shows its policies and namespace. Ask an administrator for access.\n` +
+        'Only the most specific matching path counts, so a narrow policy can take access away from an administrator.'
     : `${source}\nIf lockstep token lookup is denied too, it has expired, was revoked or belongs to another cluster: run lockstep login.`;
 }
 

@@ -41,7 +41,7 @@ const rules = {
   // With hyphens, the rule `sys/services/shop-*` of one team would cover the services of the team `shop-eu`.
   team: [
     /^(?!(root|default)$)[a-z][a-z\d]{0,23}$/,
-    'up to 24 lower-case letters and digits, start with a letter, and not be root or default',
+    'up to 24 lower-case letters and digits, start with a letter, and not be root or default; a hyphen separates the team from the name of a service',
   ],
   // The entity of an enrolled host is `host-NAME`. As a member, that host would get the team's policy.
   user: [

@@ -112,6 +112,7 @@ export function buildTeamFile({ name, members, places }: TeamAnswers): NewFile {
 identity:
   groups/${name}:
     policies: [${inline(name)}]
+    # Do not list an administrator: the narrower paths above would override the policy admin.
     members:${formatList(members) || ' []'}
 objects:
   # The owner record: where the team's services may run.
