@@ -174,6 +174,16 @@ test("run stops the command when the user's token has ended", async () => {
   });
 });
 
+test("run and relay report that the database refuses a static role's password", async () => {
+  await cluster.query(cluster.postgresql.admin, 'CREATE ROLE stale LOGIN');
+  await cluster.write('database/static-roles/stale', { db_name: 'test', username: 'stale', rotation_period: '24h' });
+  await cluster.query(cluster.postgresql.admin, "ALTER ROLE stale PASSWORD 'changed-by-hand'");
+  const path = 'database/static-creds/stale';
+  const programs = [startAsRoot('run', '--relay', `URL=${path}`, '--', 'true'), startAsRoot('relay', path)];
+  for (const { ended } of programs)
+    expect(await ended).toMatchObject({ status: 2, error: expect.stringContaining('password authentication failed') });
+});
+
 test('run and its relay share a wrapped secret ID', async () => {
   const path = await cluster.createRole('wrapped');
   const { name, roleId } = await createAppRole(cluster.node.client);

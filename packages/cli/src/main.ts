@@ -56,6 +56,7 @@ if (process.argv.some((arg) => arg.includes('lockstep-user-1.'))) process.title 
 // The bundle is CommonJS, which has no top-level await. A command that never finishes must not exit with 0.
 // The code is not set in advance, because Commander's `help` command would exit with it.
 const failUnfinished = (): void => {
+  terminal.printError('Error: the command ended without a result\n');
   process.exitCode = 1;
 };
 process.once('beforeExit', failUnfinished);

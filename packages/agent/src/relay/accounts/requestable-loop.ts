@@ -25,6 +25,8 @@ export class RequestableLoop {
     if (this.#isStopped) return;
     this.#nextRun ??= Promise.withResolvers();
     this.#loop.wake(this.#requestedRunAtMs + requestedRunIntervalMsMin - performance.now());
+    // The loop's timers do not keep the process alive, and nothing else does before a relay listens.
+    using _keepAlive = setInterval(() => undefined, requestedRunIntervalMsMin);
     await this.#nextRun.promise;
   }
 
