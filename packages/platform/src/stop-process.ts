@@ -7,18 +7,27 @@ import { listDescendants, type ProcessIdentity, selectRunning } from './process-
 /**
  * Sends SIGTERM, and SIGKILL after `timeoutMs`, to a process and its descendants. A shell does not pass signals on, so
  * a server that it has started would otherwise keep its port. Windows has no SIGTERM, and ends the processes at once.
+ *
+ * @param earlier - Descendants from {@link listRunningDescendants}. They are stopped even if they have lost their parent.
  */
 export async function stopProcessTree(
   child: ChildProcess,
   timeoutMs: number,
   system = getOperatingSystem(),
+  earlier: readonly ProcessIdentity[] = [],
 ): Promise<void> {
   if (system === 'windows') return terminateTree(child);
   const deadline = performance.now() + timeoutMs;
-  const descendants = signalTree(child, 'SIGTERM', [], system);
+  const descendants = signalTree(child, 'SIGTERM', earlier, system);
   while ((isRunning(child) || selectRunning(descendants, system).length > 0) && performance.now() < deadline)
     await pause(exitPollIntervalMs);
   signalTree(child, 'SIGKILL', descendants, system);
+}
+
+/** Lists a child's present descendants. The list is empty on Windows, and after the child has exited. */
+export function listRunningDescendants(child: ChildProcess): readonly ProcessIdentity[] {
+  const system = getOperatingSystem();
+  return isRunning(child) && system !== 'windows' ? listDescendants(child.pid, system) : [];
 }
 
 /**

@@ -107,6 +107,13 @@ describe('lockstep run', () => {
     await cluster.write('auth/token/lookup', { token });
   });
 
+  it('reads the default file beside a relay', async () => {
+    const path = await cluster.createRole('beside');
+    writeFileSync(join(folder, '.lockstep-env'), `APP=secret/app\nURL=secret/app#password\n`);
+    const { out } = await run(`-relay URL=${path}`, 'echo $APP_PORT $URL').ended;
+    expect(out).toMatch(/^5432 postgresql:/);
+  });
+
   it('names every secret that it cannot read, starts nothing and revokes the other leases', async () => {
     const path = await cluster.createRole('partial');
     const policy = await cluster.createPolicy('partial', [path, 'secret/data/missing']);
@@ -183,6 +190,15 @@ describe('lockstep run', () => {
     const refused = run(`-env DB=${path}`, 'echo started').ended;
     expect(await ended).toMatchObject({ status: 3, error: expect.stringContaining(`revoke a lease from ${path}`) });
     expect(await refused).toEqual({ status: 2, out: '', error: expect.stringContaining('Is a node running') });
+  });
+
+  it('stops what the command leaves behind after SIGTERM, but lets the command stop its own children first', async () => {
+    const child = (name: string): string => `(trap 'echo ${name}; exit' TERM; echo started; idle) &`;
+    const script = `${child('worker')} trap "echo command; kill $!; wait $!; exit" TERM; ${child('left')} echo ready; idle`;
+    const { child: program, ended, waitFor } = run('-env secret/app', script);
+    await waitFor(/^((started|ready)\n){3}$/);
+    program.kill('SIGTERM');
+    expect((await ended).out).toMatch(/\ncommand\nworker\nleft\n$/);
   });
 
   it('passes signals on, and dies of the signal that ended the command', async () => {

@@ -1,6 +1,8 @@
 import type { ChildProcess } from 'node:child_process';
+import { getOperatingSystem } from '@lockstep/platform/operating-system';
+import type { ProcessIdentity } from '@lockstep/platform/process-table';
 import { spawnProgram } from '@lockstep/platform/spawn-program';
-import { forwardSignal, stopProcessTree } from '@lockstep/platform/stop-process';
+import { forwardSignal, listRunningDescendants, stopProcessTree } from '@lockstep/platform/stop-process';
 import type { Environment } from './inheritance.ts';
 
 export type CommandResult =
@@ -14,6 +16,8 @@ export class CommandProcess {
   /** Never rejects. */
   readonly result: Promise<CommandResult>;
   #child: ChildProcess | undefined;
+  /** The descendants that the command had when it was last sent SIGTERM. */
+  #descendants: readonly ProcessIdentity[] = [];
 
   /** @param descriptors - The file descriptors above 2 that the command gets, under the same numbers. */
   constructor([program = '', ...args]: readonly string[], env: Environment, descriptors: readonly number[]) {
@@ -33,12 +37,18 @@ export class CommandProcess {
   }
 
   send(signal: NodeJS.Signals): void {
-    if (this.#child !== undefined) forwardSignal(this.#child, signal);
+    if (this.#child === undefined) return;
+    if (signal === 'SIGTERM') this.#descendants = listRunningDescendants(this.#child);
+    forwardSignal(this.#child, signal);
   }
 
-  /** Stops the command and its descendants, and kills those that still run after `timeoutMs`. */
+  /**
+   * Stops the command and its descendants, and kills those that still run after `timeoutMs`. Once the command has
+   * exited, this stops only what it has left behind after SIGTERM, as `npm start` leaves the application.
+   */
   async stop(timeoutMs: number): Promise<void> {
-    if (this.#child !== undefined) await stopProcessTree(this.#child, timeoutMs);
+    if (this.#child !== undefined)
+      await stopProcessTree(this.#child, timeoutMs, getOperatingSystem(), this.#descendants);
     await this.result;
   }
 }

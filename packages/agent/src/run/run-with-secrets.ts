@@ -204,7 +204,10 @@ class Run {
       if (restart === undefined) for (const descriptor of descriptors) closeSync(descriptor);
       const result = await this.#process.result;
       if (this.#expiry !== undefined) break;
-      if (this.#restarting === undefined) return result;
+      if (this.#restarting === undefined) {
+        await this.#process.stop(this.#options.stopTimeoutMs);
+        return result;
+      }
       await this.#restarting;
       await this.#sources.snapshot.prepareRestart(this.#startCancelled.signal);
       this.#restarting = undefined;

@@ -82,7 +82,7 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     )
     .option(
       '-f, --file <file>',
-      `a file with one mapping per line; repeatable (default without --env, --relay and --service: the nearest ${mappingFileName} in the Git repository)`,
+      `a file with one mapping per line; repeatable (default without --env and --service: the nearest ${mappingFileName} in the Git repository)`,
       collectRepeatedOption,
     )
     .option(
@@ -105,7 +105,7 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     .option('--poll-interval <duration>', 'with --restart: how often to check for changes (default: 10s)')
     .option(
       '--stop-timeout <duration>',
-      'time from SIGTERM to SIGKILL, at a restart or when the credentials end (default: 10s)',
+      'time from SIGTERM to SIGKILL, when run stops the command or what it leaves behind (default: 10s)',
     )
     .option(
       '--keep-token',
@@ -220,7 +220,7 @@ async function selectMappings(
 
 function readMappings(flags: RunFlags, home: string, log: (message: string) => void): readonly Mapping[] {
   const { service, env = [], file = [], relay = [] } = flags;
-  const usesDefault = service === undefined && env.length + file.length + relay.length === 0;
+  const usesDefault = service === undefined && env.length + file.length === 0;
   const found = usesDefault ? findMappingFile(process.cwd(), home) : undefined;
   if (found !== undefined) log(`using ${found}`);
   const files = (found === undefined ? file : [found]).map((name) => ({ name, text: readTextFile(name) }));
