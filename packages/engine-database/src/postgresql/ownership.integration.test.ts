@@ -69,6 +69,18 @@ test("with the guide's recipe, accounts share the tables that they create, and a
   await engine.revokeAll();
 });
 
+test("the guide's statements share the tables of an existing account, which keeps working", async () => {
+  const existing = { user: 'shop', password: 'existing' };
+  await server.query(`CREATE ROLE shop LOGIN PASSWORD 'existing'; GRANT CREATE ON SCHEMA public TO shop`);
+  await query(existing, 'CREATE TABLE earlier (id serial)');
+  await server.query(readRecipe(/```sql\n(.*?)```/s));
+  const engine = await setUp();
+  await query(await engine.issue(`${create} IN ROLE shop_app`), 'INSERT INTO earlier DEFAULT VALUES');
+  await query(await engine.issue(creation, revocation), 'ALTER TABLE earlier ADD note text');
+  expect(await query(existing, 'SELECT id FROM earlier')).toEqual([{ id: 1 }]);
+  await engine.revokeAll();
+});
+
 test("the recipe's revocation statements repair a stuck lease", async () => {
   const engine = await setUp();
   await query(await engine.issue(member), 'CREATE TABLE stuck ()');
