@@ -165,6 +165,16 @@ describe('secret page', () => {
   const readMetadata = async (name: string): Promise<string> =>
     (await consoleNode.call('GET', `secret/metadata/${name}`)).text;
 
+  browserTest('marks an earlier version, and gives the command that restores it', async (page) => {
+    for (const key of ['first', 'second'])
+      await consoleNode.call('POST', 'secret/data/earlier', { body: { data: { key } } });
+    await open(page, '#/secrets/secret/earlier?version=1');
+    const notice = page.getByRole('status').filter({ hasText: 'This is version 1' });
+    expect(await notice.innerText()).toContain('lockstep kv rollback --mount=secret --version=1 earlier');
+    await page.getByRole('link', { name: 'Version 2' }).click();
+    await notice.waitFor({ state: 'detached' });
+  });
+
   browserTest('keeps the secret when Delete is clicked on an already deleted version', async (page) => {
     for (const key of ['first', 'second'])
       await consoleNode.call('POST', 'secret/data/kept', { body: { data: { key } } });

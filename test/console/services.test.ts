@@ -88,12 +88,14 @@ async function runAsOwner(command: 'plan' | 'drift', yaml: string): Promise<stri
 
 describe('an operator', () => {
   browserTest('starts with what needs attention, and finds the other pages by job', async (page) => {
+    await node.client.write('auth/approle/role/never-used', {});
     await logIn(page, node.rootToken);
     const rows = await readChecks(page);
     expect(rows[0]).toMatch(/^AttentionService health.*shop-orders: .*the secret does not exist/);
     expect(rows[1]).toMatch(/^AttentionHost agents.*web-1 reports a problem with 1 service/);
     expect(rows[2]).toMatch(/^AttentionLast snapshot/);
     expect(rows).toContain('OKNodes1 of 1 node healthy');
+    expect(rows).toContainEqual(expect.stringMatching(/^OKUnused access.*recording began/));
     await follow(page.getByRole('group', { name: 'Deploy' }), 'Services');
     await waitForRow(page, /^billing-invoices billing Kubernetes billing\/invoices/);
     await waitForRow(page, /^shop-web shop Host group web OK$/);

@@ -5,6 +5,7 @@ import { command, type SessionFactory } from '../command.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { formatValue } from '../output.ts';
 import { defaultPort } from '../token-source.ts';
+import { locateFolder } from '../up/node-folder.ts';
 
 /** Lifetime of the link. It leaves time to accept the browser's warning about the node's certificate. */
 const linkTtl = '2m';
@@ -30,6 +31,10 @@ export function buildConsoleCommand(connect: SessionFactory): Command {
         throw createLocalError('console does not support --wrap-ttl', 'Remove it. The link already works only once.');
       const api = createApiClient({ ...settings, wrapTtl: linkTtl });
       const page = buildConsoleUrl(api.address) + formatQuery(api.namespace.slice(0, -1));
+      if (settings.upDirectory !== undefined) {
+        const { ca } = locateFolder(terminal, settings.upDirectory);
+        terminal.printError(`The browser warns about the node's certificate, unless you have imported its CA: ${ca}\n`);
+      }
       const handover = await createHandover(api);
       if (handover === undefined) {
         terminal.printError('Your token cannot create another, so log in with your password or login provider:\n');

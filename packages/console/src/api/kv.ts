@@ -178,6 +178,10 @@ export function buildKvGetCommand(namespace: string, { path }: KvMount, name: st
   return formatCommand('kv get', namespace, [`--mount=${path}`, name]);
 }
 
+export function buildKvRollbackCommand(namespace: string, { path }: KvMount, name: string, version: number): string {
+  return formatCommand('kv rollback', namespace, [`--mount=${path}`, `--version=${version}`, name]);
+}
+
 /**
  * Writes a secret, and returns the warnings. On a versioned mount, fails unless `cas` is the current version (0 for a
  * new secret).

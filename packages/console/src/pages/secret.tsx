@@ -4,6 +4,7 @@ import { ApiError } from '../api/request.ts';
 import type { JsonObject } from '../api/fields.ts';
 import {
   buildKvGetCommand,
+  buildKvRollbackCommand,
   readSecretHistory,
   type KvMount,
   buildKvApiPath,
@@ -91,6 +92,12 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
           ) : null}
         </span>
       </header>
+      {secret !== undefined && shown < info.current ? (
+        <p class="waiting" role="status">
+          This is version {shown}. Clients read version {info.current}, and "Edit" changes that one. To return to
+          version {shown}, run <code>{buildKvRollbackCommand(namespace, mount, name, shown)}</code>
+        </p>
+      ) : null}
       {value.kind === 'failed' ? <ApiErrorNotice error={value.error} resource="this value" /> : null}
       {value.kind === 'loaded' ? <Value fields={secret?.fields} version={shown} /> : null}
       <CustomMetadata notes={info.customMetadata} />

@@ -76,9 +76,11 @@ async function checkUnused({ request, homeCache }: Session, nowMs: number): Prom
   const total = pages.reduce((sum, page) => sum + page.total, 0);
   const [start, end] = [evidence.record_start, evidence.period_end].map((time) => formatLocalTime(Date.parse(time)));
   const isIncomplete = !evidence.is_complete && total > 0;
+  // No cluster has a record of the whole period in its first months, and that is no fault of the check.
+  const isTooEarly = Date.parse(evidence.record_start) > Date.parse(evidence.period_start);
   return {
     needsAttention: missing.total > 0 || pages.some(({ items }) => items.some(({ status }) => status === 'unused')),
-    isIncomplete: isIncomplete || isRestricted,
+    isIncomplete: (isIncomplete && !isTooEarly) || isRestricted,
     summary: `${formatCount(total, 'object')} without a recorded use in the ${defaultUnusedDays} days to ${end}`,
     details: [
       pages.map((page) => formatCount(page.total, page.noun)).join(', '),
