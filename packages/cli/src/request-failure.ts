@@ -177,7 +177,7 @@ export function createConnectionError(reason: string, { address, upDirectory }: 
       'Check the proxy in LOCKSTEP_PROXY_ADDR, VAULT_PROXY_ADDR, HTTPS_PROXY or HTTP_PROXY. NO_PROXY lists exceptions to the last two.',
     );
   const hint = /ECONNREFUSED/.test(message)
-    ? `Is a node running at ${address}? Set LOCKSTEP_ADDR or --address for another.`
+    ? `Is a node running at ${address}? Set LOCKSTEP_ADDR or --address for another, or start your own with lockstep up.`
     : 'Set LOCKSTEP_ADDR or --address to a node that can be reached.';
   return new CliConnectionError(remoteErrorExitCode, message, hint);
 }

@@ -25,7 +25,7 @@ exec 3>&1 >log 2>&1
 if "$1/initdb" -D data -U postgres --pwfile=password --auth=scram-sha-256 --no-sync --encoding=UTF8 --locale=C &&
   "$1/pg_ctl" start -D data -l server.log -o "-p $2 -h 127.0.0.1 -F -k ''" 3>&-
 then echo ready >&3; exec 3>&-; read -r _
-else cat log server.log | grep -m 1 -E 'FATAL|error|not found|denied' >&3
+else cat log server.log | grep -m 1 -E 'FATAL|error|could not|not found|denied' >&3
 fi`;
 
 export interface DevPostgresql {

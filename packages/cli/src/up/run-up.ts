@@ -152,7 +152,7 @@ function describeNextSteps(nodeCount: number): string {
     return `For a new application, run in another terminal:
   lockstep kv put secret/app @.env
   lockstep run --env secret/app -- npm start
-  lockstep snapshot save first.snapshot    # a backup before tomorrow's`;
+  lockstep snapshot save ~/first.snapshot  # a backup before tomorrow's`;
   const advice = nodeCount === 2 ? ' Add a third, because two nodes do not protect against a failure.' : '';
   return `This is one of ${nodeCount} nodes, which have the same secrets and seal key.${advice}
 To see them, run: lockstep cluster members`;
