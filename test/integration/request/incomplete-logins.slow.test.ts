@@ -90,7 +90,7 @@ async function createJwtUser() {
     policies: getAt(await write('auth/token/lookup', { token: auth?.clientToken }), 'data.identity_policies'),
     team: getAt(await read(`identity/entity/id/${auth?.entityId}`), 'data.aliases.0.metadata.team'),
   });
-  return { logIn, readIdentity, validate: await enroll(auth?.entityId) };
+  return { path, logIn, readIdentity, validate: await enroll(auth?.entityId) };
 }
 
 describe('a login that awaits MFA', () => {
@@ -172,8 +172,30 @@ describe('a login that awaits MFA', () => {
     const { path, logIn, validate } = await createImportedUser();
     const pending = await logIn();
     await write(`${path}/users/ann/password`, { password: 'changed' });
-    await validate(pending);
+    await expect(validate(pending)).rejects.toThrow('log in again');
     await expect(logIn()).rejects.toThrow('invalid username or password');
+  });
+
+  test('is refused after its user was deleted', async () => {
+    const { path, logIn, validate } = await createImportedUser();
+    const pending = await logIn();
+    await node.send({ operation: 'delete', path: `${path}/users/ann`, token });
+    await expect(validate(pending)).rejects.toThrow('log in again');
+  });
+
+  test.each(['write', 'delete'] as const)('is refused after a %s of its role', async (operation) => {
+    const { path, logIn, validate } = await createJwtUser();
+    const pending = await logIn();
+    await node.send({ operation, path: `${path}/role/any`, data: { role_type: 'jwt', bound_subject: 'bob' }, token });
+    await expect(validate(pending)).rejects.toThrow('log in again');
+  });
+
+  test("is not affected by another user, or by a stranger's failed login", async () => {
+    const { path, logIn, validate } = await createImportedUser();
+    const pending = await logIn();
+    await write(`${path}/users/bob`, { password_hash: bcryptHash });
+    await expect(logIn('wrong')).rejects.toThrow('invalid username or password');
+    expect((await validate(pending)).auth?.policies).toEqual(['default']);
   });
 });
 

@@ -90,6 +90,12 @@ export const mutants: readonly MutantRow[] = [
     ['/check-passcodes.ts', 'isUsed && !attempt.isRetry', 'false'],
   ],
   [
+    'pending-login-ignores-role',
+    'logins',
+    'wrongly-allowed/mfa/former-role',
+    ['/login/login.ts', 'if (deferred !== undefined) requireCurrentRole', 'if (false) requireCurrentRole'],
+  ],
+  [
     'nested-groups-ignored',
     'credentials',
     'wrong-content/lookup-token/identity_policies',

@@ -11,6 +11,8 @@ import { anonymous, pickRecent, type World } from '../world.ts';
 
 const roles = 'auth/logins-approle/role';
 const totp = 'identity/mfa/method/totp';
+/** The key of RFC 6238, appendix B. */
+const totpKey = 'GEZDGNBVGY3TQOJQ'.repeat(2);
 
 export const workload: Workload = {
   weight: 4,
@@ -30,6 +32,7 @@ export const workload: Workload = {
         ...appRole.operations,
         usePassword: (random, id) => usePassword(world, random, `user-${id}`, accessor),
         useMfa: (random, id) => useMfa(world, random, `logins-${id}`, { ...jwt, method_id }),
+        changeRoleDuringMfa: (random, id) => changeRoleDuringMfa(world, random, `pending-${id}`, method_id),
         useJwt: async (random) => {
           const expect = startSequence(world, 3_000);
           const now = Math.floor(cluster.wallMs / 1_000);
@@ -154,8 +157,7 @@ async function useMfa(
   const expect = startSequence(world, 3_000);
   const enforcement = `identity/mfa/login-enforcement/${name}`;
   const { entity_id } = (await expect('jwt', true, logIn(name))).auth;
-  // The key of RFC 6238, appendix B.
-  await write(`${totp}/admin-import`, { method_id, entity_id, key: 'GEZDGNBVGY3TQOJQ'.repeat(2) });
+  await write(`${totp}/admin-import`, { method_id, entity_id, key: totpKey });
   const createGroup = () => write<{ id: string }>('identity/group', { name, member_entity_ids: entity_id });
   const target = random.chance(0.5)
     ? { identity_entity_ids: entity_id }
@@ -182,6 +184,29 @@ async function useMfa(
     if (responses.every(({ ok }) => ok)) fail('wrongly-allowed/mfa/used-passcode');
     await pending[0](step + 1);
   }
+  await Promise.all([remove(enforcement), write(`${totp}/admin-destroy`, { method_id, entity_id })]);
+}
+
+async function changeRoleDuringMfa(
+  world: World,
+  random: SeededRandom,
+  role_id: string,
+  method_id: string,
+): Promise<void> {
+  const { call, write, remove, cluster } = world;
+  const expect = startSequence(world, 1_800);
+  const path = `${roles}/${role_id}`;
+  const enforcement = `identity/mfa/login-enforcement/${role_id}`;
+  await write(path, { role_id });
+  const { data } = await write<SecretId>(`${path}/secret-id`, {});
+  const logIn = () => expect('secret-id/unlimited', true, presentSecretId(world, role_id, data));
+  const { entity_id } = (await logIn()).auth;
+  await write(`${totp}/admin-import`, { method_id, entity_id, key: totpKey });
+  await write(enforcement, { mfa_method_ids: method_id, identity_entity_ids: entity_id });
+  const mfa_request_id = JSON.parse((await logIn()).body.toString()).auth.mfa_requirement?.mfa_request_id;
+  await (random.chance(0.5) ? remove(path) : write(path, { token_policies: 'other' }));
+  const mfa_payload = { [method_id]: [computePasscode(Math.floor(cluster.wallMs / 3_600_000))] };
+  await expect('mfa/former-role', false, call('write', 'sys/mfa/validate', { mfa_request_id, mfa_payload }, anonymous));
   await Promise.all([remove(enforcement), write(`${totp}/admin-destroy`, { method_id, entity_id })]);
 }
 

@@ -26,7 +26,7 @@ import type { FactRecord, TransactionExpectation } from '../../apply/transaction
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { ApiRequest } from '../api-request.ts';
 import type { AdmittedRequest } from '../admitted-request.ts';
-import type { MethodCompletion } from '../login/deferred-login.ts';
+import { getRoleKey, type MethodCompletion } from '../login/deferred-login.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
 import type { Scope } from '../scope.ts';
@@ -107,17 +107,17 @@ function issueCredentials(runtime: Runtime, options: DecidedRequest): IssuedCred
   const { request, admitted, previous } = options;
   const isRetry = previous.some((result) => result?.['issuedTokenId'] !== undefined);
   const replaced = replacePendingLogin(runtime, admitted.call, previous);
-  const completion = getMethodCompletion(options);
+  const grant = login && completeGrant(runtime, options, login);
   const loggedIn =
-    login === undefined
+    grant === undefined
       ? noGrants
       : buildLoginFacts(runtime, {
           request,
           path: admitted.storedPath,
           call: admitted.call,
-          grant: completeGrant(runtime, options, login),
+          grant,
           subjects: listPresentedSubjects(admitted),
-          completion,
+          completion: getMethodCompletion(options, grant),
           validation: builtIn?.kind === 'validate-mfa' ? builtIn.validation : undefined,
           isRetry,
         });
@@ -145,12 +145,14 @@ function completeGrant(runtime: StateReader, { admitted, login }: DecidedRequest
   return { ...grant, role: grant.role ?? role ?? user, provenance };
 }
 
-function getMethodCompletion({ admitted, decision, expects }: DecidedRequest): MethodCompletion {
+function getMethodCompletion({ admitted, decision, expects }: DecidedRequest, grant: LoginGrant): MethodCompletion {
   const { completionFacts: methodFacts = [], changesPassword: needsMethodFacts = false } = decision;
   // Anyone can change a user's count of failed logins, so that count must not fail the request.
   const isIgnored = (key: string): boolean => needsMethodFacts && key.startsWith(failedLoginsPrefix);
-  const methodReads = (methodFacts.length === 0 ? [] : expects).flatMap((expect) =>
-    expect.kind === 'unchanged' && expect.mount === admitted.mount.view.id && !isIgnored(expect.key) ? [expect] : [],
+  const roleKey = getRoleKey(grant);
+  const isNeeded = (key: string): boolean => key === roleKey || (methodFacts.length > 0 && !isIgnored(key));
+  const methodReads = expects.flatMap((expect) =>
+    expect.kind === 'unchanged' && expect.mount === admitted.mount.view.id && isNeeded(expect.key) ? [expect] : [],
   );
   return { methodFacts, methodReads, needsMethodFacts };
 }

@@ -5,12 +5,13 @@ import { groupMembershipsStorageKey } from '@lockstep/auth/identity/keys';
 import { type ResolvedLoginEntity, toMetadataPairs } from '@lockstep/auth/identity/log-in-entity';
 import { derivePlaceholderEntityId } from '@lockstep/auth/identity/mfa/pending-login';
 import { readPendingLogin, readPendingLoginIds } from '@lockstep/auth/identity/mfa/records';
+import { roleStorageKey } from '@lockstep/auth/roles/role-name';
 import type { LoginGrant, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
 
-/** An auth method's `completionFacts`, and the keys of its mount that they depend on. */
+/** An auth method's `completionFacts`, and the keys of its mount that they or the login's role depend on. */
 export type MethodCompletion = Pick<DeferredChanges, 'methodFacts' | 'methodReads' | 'needsMethodFacts'>;
 
 /**
@@ -62,7 +63,23 @@ export function requireCurrentGroups(
     throw new LockstepError('failed-precondition', "the user's groups have changed; log in again");
 }
 
-/** Returns the auth method's deferred facts, or none if they are out of date, as after a password change. */
+/** Returns the key of a login's role, or of its user in `userpass`. Methods such as LDAP have no such record. */
+export function getRoleKey({ role = '' }: LoginGrant): string {
+  return roleStorageKey(role);
+}
+
+/** Throws `failed-precondition` if the user or role of a pending login was written or deleted after it started. */
+export function requireCurrentRole(
+  methodState: ReadableState,
+  grant: LoginGrant,
+  { methodReads }: MethodCompletion,
+): void {
+  const read = methodReads.find(({ key }) => key === getRoleKey(grant));
+  if (read !== undefined && methodState.version(read.key) !== read.version)
+    throw new LockstepError('failed-precondition', 'the user or role has changed; log in again');
+}
+
+/** Returns the auth method's deferred facts, or none if they are out of date, as after another failed login. */
 export function listCurrentMethodFacts(
   methodState: ReadableState,
   { methodFacts, methodReads, needsMethodFacts }: MethodCompletion,

@@ -1,4 +1,4 @@
-import type { IdentityFact } from '@lockstep/auth/identity/facts.generated';
+import type { DeferredChanges, IdentityFact } from '@lockstep/auth/identity/facts.generated';
 import { encodeSatisfiedMfa } from '@lockstep/auth/identity/mfa/constraints';
 import { derivePlaceholderEntityId } from '@lockstep/auth/identity/mfa/pending-login';
 import { readPendingLogin } from '@lockstep/auth/identity/mfa/records';
@@ -29,7 +29,7 @@ import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../api-request.ts';
 import { listIdentityPolicies, readIdentity } from '../authorize/authenticate.ts';
-import { listCurrentMethodFacts, requireCurrentGroups } from './deferred-login.ts';
+import { listCurrentMethodFacts, requireCurrentGroups, requireCurrentRole } from './deferred-login.ts';
 import type { MountRouter, StateReader, TokenVerifier } from '../runtime-interfaces.ts';
 import {
   type AcceptedLogin,
@@ -73,6 +73,8 @@ type LoginChanges = LoginEntity & {
   readonly origin: LoginOrigin;
   readonly methodFacts: readonly Uint8Array[];
   readonly changesPassword: boolean;
+  /** What the first phase has stored, if the login has waited for MFA. */
+  readonly deferred?: DeferredChanges;
 };
 
 type LoginRuntime = TokenVerifier & Pick<MountRouter, 'features'>;
@@ -96,12 +98,13 @@ function decideLogin(runtime: LoginRuntime, accepted: LoginRequest, subjectFacts
   const { request, call, validation } = accepted;
   const changes =
     validation === undefined ? beginLogin(runtime, accepted) : continueLogin(runtime, accepted, validation);
-  const { origin, entity, identity } = changes;
+  const { origin, entity, identity, deferred } = changes;
   const { entityId } = entity;
   const { now, random, factVersion } = call;
   const tokens = runtime.state(clusterMounts.token);
   const grant = withEarliestLink(runtime, origin.mount, accepted.grant);
   requireAllowedLinks(runtime, grant, changes, now);
+  if (deferred !== undefined) requireCurrentRole(runtime.state(origin.mount.id), grant, deferred);
   const { login, retirements } = endEarlierLogins(runtime, call, grant, changes);
   const constraints = listLoginConstraints(runtime, call, changes);
   const subject = { entityId, satisfiedMfa: encodeSatisfiedMfa(constraints) };
@@ -263,7 +266,7 @@ function continueLogin(runtime: StateReader, { call, grant }: LoginRequest, vali
     throw new LoginFailedError('denied', 'permission denied', 'the alias moved to another entity during the login');
   requireCurrentGroups(identities, entity, deferred);
   const methodFacts = listCurrentMethodFacts(runtime.state(origin.mount.id), deferred);
-  return { origin, entity, identity, methodFacts, changesPassword: deferred.needsMethodFacts };
+  return { origin, entity, identity, methodFacts, changesPassword: deferred.needsMethodFacts, deferred };
 }
 
 /** Finds the entity for a login, or builds the facts that create it. `identity` includes the effect of the facts. */
