@@ -126,6 +126,20 @@ test.each(['host:a1', 'login:vm/a1'])('a repeated release of %s leaves the other
   await expect(logInMachine('a1')).rejects.toThrow('permission denied');
 });
 
+test.each(['login', 'entity'])("a repeated release of a host's name leaves its machine's %s", async (kind) => {
+  await addHost('a1');
+  const entityId = await (await logInMachine('a1')).read<string>('auth/token/lookup-self', 'data.entity_id');
+  await containPrincipal(admin, 'host:a1');
+  const { id } = (await containPrincipal(admin, kind === 'login' ? 'login:vm/a1' : `entity:${entityId}`)).containment;
+  const release = (principal: string) => admin.write('sys/containment/release', { principal });
+  await release('a1');
+  await expect(release('a1')).rejects.toThrow(`too, use ${id}`);
+  await expect(logInMachine('a1')).rejects.toThrow('permission denied');
+  expect((await readContainmentStatus(admin, 'a1')).containment.id).toBe(id);
+  await release(id);
+  await logInMachine('a1');
+});
+
 test("the release of a host does not release an entity that has its machine's login and another", async () => {
   await addHost('a1');
   await platform.enable(admin, 'people', ['web']);

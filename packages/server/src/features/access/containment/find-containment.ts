@@ -12,13 +12,20 @@ import { listUnwrittenContainments } from './carryover.ts';
 import { formatContainment } from './status.ts';
 import { getStore, scanContainments } from './store.ts';
 
+export type ContainmentAction = 'status' | 'release';
+
 /**
  * Returns the containment with an ID, or the latest one of a principal.
  *
  * @throws {LockstepError} `not-found`, or `invalid-input` if the name matches several principals.
  */
-export async function requireContainment(runtime: Runtime, call: Call, input: Secret): Promise<Containment> {
-  const found = findById(runtime, call, input) ?? (await findByName(runtime, call, input));
+export async function requireContainment(
+  runtime: Runtime,
+  call: Call,
+  input: Secret,
+  action: ContainmentAction,
+): Promise<Containment> {
+  const found = findById(runtime, call, input) ?? (await findByName(runtime, call, input, action));
   if (found === undefined)
     throw new LockstepError('not-found', 'no containment of this namespace has that ID or principal');
   if ((await listUnwrittenContainments(runtime)).some(({ key }) => key === found.key))
@@ -26,7 +33,12 @@ export async function requireContainment(runtime: Runtime, call: Call, input: Se
   return found;
 }
 
-async function findByName(runtime: Runtime, call: Call, input: Secret): Promise<Containment | undefined> {
+async function findByName(
+  runtime: Runtime,
+  call: Call,
+  input: Secret,
+  action: ContainmentAction,
+): Promise<Containment | undefined> {
   const stored = await findByStoredName(runtime, call, input);
   // A credential's name is unique, but the name of an entity or login may since have been reused by another principal.
   if (stored !== undefined && stored.kind !== 'entity' && stored.kind !== 'login') return stored;
@@ -41,7 +53,27 @@ async function findByName(runtime: Runtime, call: Call, input: Secret): Promise<
       'invalid-input',
       `the name matches ${found[0].name}, which is not contained; for the containment of another principal with that name, use ${formatContainment(runtime, call, stored).id}`,
     );
-  return selectLatest(runtime, call, stored === undefined ? matches : [stored, ...matches]);
+  const candidates = stored === undefined ? matches : [stored, ...matches];
+  const latest = selectLatest(runtime, call, candidates);
+  if (action === 'release' && latest !== undefined) refuseSecondRelease(runtime, call, latest, candidates);
+  return latest;
+}
+
+/** Keeps a repeated release from also releasing another principal with the same name, such as a host's login. */
+function refuseSecondRelease(
+  runtime: Runtime,
+  call: Call,
+  next: Containment,
+  candidates: readonly Containment[],
+): void {
+  if (next.release !== undefined) return;
+  const released = candidates.find(({ release, principals }) => release && principals[0] !== next.principals[0]);
+  if (released === undefined) return;
+  const { id, name } = formatContainment(runtime, call, next);
+  throw new LockstepError(
+    'invalid-input',
+    `the name matches ${formatContainment(runtime, call, released).name}, which is already released; to release ${name} too, use ${id}`,
+  );
 }
 
 /**

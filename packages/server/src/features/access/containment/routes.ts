@@ -14,7 +14,7 @@ import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { FlushMembers } from '../inventory/uses/evidence.ts';
 import { listUnwrittenContainments } from './carryover.ts';
 import { contain, previewContainment } from './contain.ts';
-import { requireContainment } from './find-containment.ts';
+import { type ContainmentAction, requireContainment } from './find-containment.ts';
 import { pageSizeMax, reasonLengthMax } from './limits.ts';
 import { release } from './release.ts';
 import { formatContainment, type ListDependencies, readStatus } from './status.ts';
@@ -96,8 +96,8 @@ export function containmentRoutes(runtime: Runtime, flushMembers: FlushMembers):
 }
 
 function followUpRoutes(runtime: Runtime, lists: ListDependencies): readonly Route<TokenFact>[] {
-  const find = (call: Call, fields: { readonly principal: string }): Promise<Containment> =>
-    requireContainment(runtime, call, parseSelector(fields));
+  const find = (call: Call, fields: { readonly principal: string }, action: ContainmentAction): Promise<Containment> =>
+    requireContainment(runtime, call, parseSelector(fields), action);
   return [
     route.harmless({
       ...common,
@@ -106,7 +106,7 @@ function followUpRoutes(runtime: Runtime, lists: ListDependencies): readonly Rou
       fields: refuseNulls({ principal, offset: integerField({ description: 'Entries to skip', default: 0 }), limit }),
       handle: (call, fields) =>
         runtime.withoutTracking(async () => ({
-          reply: { data: await readStatus(runtime, call, await find(call, fields), { ...fields, ...lists }) },
+          reply: { data: await readStatus(runtime, call, await find(call, fields, 'status'), { ...fields, ...lists }) },
         })),
     }),
     route.reviewed({
@@ -115,7 +115,7 @@ function followUpRoutes(runtime: Runtime, lists: ListDependencies): readonly Rou
       rejectsUnknownFields: true,
       summary: 'Allow new logins of a contained principal',
       fields: refuseNulls({ principal }),
-      handle: async (call, fields) => release(runtime, call, await find(call, fields)),
+      handle: async (call, fields) => release(runtime, call, await find(call, fields, 'release')),
     }),
   ];
 }
