@@ -78,6 +78,13 @@ describe('the audit log', () => {
     expect(node.audited).not.toMatch(/hunter2|nested-secret|86753091|crowded-secret/);
   });
 
+  it('omits the values that a warning repeats, which the client still receives', async () => {
+    const warnings = ['the password warned-secret is weak', 'the TTL is long'];
+    const body = { password: 'warned-secret', reply: { warnings } };
+    expect((await node.call('POST', 'acme/script', { body })).body['warnings']).toEqual(warnings);
+    expect(node.audited).not.toContain('warned-secret');
+  });
+
   it('omits a raw body (CVE-2025-62513, CVE-2025-62705)', async () => {
     const encoded = btoa('{"key":"raw-secret"}');
     const data = JSON.stringify({

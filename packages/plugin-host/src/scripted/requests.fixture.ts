@@ -196,6 +196,7 @@ async function runScript(context: Context, body: Body): Promise<HandleRequestRep
     data: (reply.data ?? 'null').repeat(reply.repeat ?? 1),
     headers: Object.entries(reply.headers ?? {}).map(([key, value]) => ({ key, value: { values: [value] } })),
     secret: reply.secret && { lease: buildLease(body), internalData: JSON.stringify(reply.secret), leaseId: '' },
+    warnings: reply.warnings ?? [],
     wrap: buildWrap(body),
     auth: reply.policies && buildAuth('script', { ...body, policies: reply.policies }),
   });

@@ -14,6 +14,7 @@ export type ScriptStep =
   | { readonly do: 'hang' | 'spin' | 'ttls' };
 
 export interface ScriptReply {
+  readonly warnings?: readonly string[];
   /** The JSON text of the response's data, repeated `repeat` times. */
   readonly data?: string;
   readonly repeat?: number;

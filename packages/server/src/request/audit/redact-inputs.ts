@@ -1,3 +1,4 @@
+import type { Reply } from '@lockstep/contract/engine';
 import { redact } from '@lockstep/contract/redact';
 import { redactedInputsLengthMax, redactedInputsMax } from '../../telemetry/limits.ts';
 
@@ -17,6 +18,12 @@ export function redactInputs(text: string, inputs: unknown): string {
       return 'the reason is withheld, because the request is too large to redact';
   }
   return redact(text, [...values]);
+}
+
+/** Like {@link redactInputs}, for a plugin's warnings. They become one text, so that their number adds no searches. */
+export function redactWarnings(reply: Reply, inputs: unknown): Reply {
+  const { warnings = [] } = reply;
+  return warnings.length === 0 ? reply : { ...reply, warnings: [redactInputs(warnings.join('\n'), inputs)] };
 }
 
 function* walkValues(input: unknown): Generator<string> {
