@@ -141,16 +141,16 @@ class DataWriter {
 
   /** Serializes one value. Values of unexpected types are never written in plain text. */
   write(value: unknown, depth: number, exposure: Exposure): string {
-    if (value === null || value === undefined) return 'null';
+    if (value === null || value === undefined) return this.#literal('null');
     if (isRawNumber(value)) return this.#number(value.rawJSON, exposure);
     switch (typeof value) {
       case 'string':
         if (exposure !== 'plain') return this.#quote(this.#hashText(value));
         return this.#plainText(value, depth);
       case 'boolean':
-        return value ? 'true' : 'false';
+        return this.#literal(value ? 'true' : 'false');
       case 'number':
-        return Number.isFinite(value) ? this.#number(String(value), exposure) : 'null';
+        return Number.isFinite(value) ? this.#number(String(value), exposure) : this.#literal('null');
       case 'object':
         return this.#container(value, depth, exposure);
       case 'bigint':
@@ -170,7 +170,13 @@ class DataWriter {
   }
 
   #number(text: string, exposure: Exposure): string {
-    return this.#numbers === 'plain' || exposure === 'plain' ? text : this.#quote(this.#hashText(text));
+    return this.#numbers === 'plain' || exposure === 'plain' ? this.#literal(text) : this.#quote(this.#hashText(text));
+  }
+
+  /** Counts a value that is logged as it is, with its comma. */
+  #literal(json: string): string {
+    this.#chars += json.length + 1;
+    return json;
   }
 
   #container(value: object, depth: number, exposure: Exposure): string {
@@ -178,6 +184,8 @@ class DataWriter {
       throw new LockstepError('too-large', `audit: data is nested deeper than ${auditDataDepthMax} levels`);
     if (value instanceof Uint8Array) return this.#quote(this.#fingerprints.hashBytes(value));
     if (this.#isFull) return this.#fingerprintWhole(value);
+    // An empty array or object also takes space.
+    this.#chars += '[],'.length;
     return Array.isArray(value) ? this.#array(value, depth, exposure) : this.#object(value, depth, exposure);
   }
 
@@ -212,14 +220,15 @@ class DataWriter {
     for (const [name, member] of Object.entries(value)) {
       if (member === undefined) continue;
       const exposure = outer === 'secret' ? outer : getExposure(this.#nonHmac, name);
-      if (this.#chars + name.length > auditedDataCharsMax && !(depth === 0 && this.#isExpected(name, exposure))) {
+      const quotedName = JSON.stringify(name);
+      if (this.#chars + quotedName.length > auditedDataCharsMax && !(depth === 0 && this.#isExpected(name, exposure))) {
         omitted ??= [];
         omitted.push(name, member);
         continue;
       }
-      this.#chars += name.length;
+      this.#chars += quotedName.length;
       const logged = this.#convertSecretToText(name, member);
-      json += `${json === '' ? '{' : ','}${JSON.stringify(name)}:${this.write(logged, depth + 1, exposure)}`;
+      json += `${json === '' ? '{' : ','}${quotedName}:${this.write(logged, depth + 1, exposure)}`;
     }
     if (omitted !== undefined) json += `${json === '' ? '{' : ','}"fingerprint":${this.#fingerprintWhole(omitted)}`;
     return json === '' ? '{}' : `${json}}`;

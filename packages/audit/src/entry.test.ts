@@ -10,6 +10,7 @@ import { type AuditedRequest, type AuditedResponse, AuditEntryFormatter } from '
 import { AuditHasher } from './audit-hasher.ts';
 import {
   auditDataDepthMax,
+  auditedDataCharsMax,
   auditHmacCacheSize,
   cacheableAuditValueLengthMax,
   cachedHmacsPerAuditLineMax,
@@ -262,6 +263,17 @@ describe('audited data', () => {
     const wide: { list: unknown[] } = { list: Array.from({ length: hashedValuesPerLineMax }, () => 'a') };
     wide.list.push(wide);
     expect(() => serializeWithHashedValues(fingerprints, wide as never)).toThrow(tooLarge);
+  });
+
+  it.each([[true], [null], [7], [[]], [{}]])('bounds the size of a long array of %j', (item) => {
+    const json = serializeWithHashedValues(fingerprints, { items: Array(auditedDataCharsMax).fill(item) });
+    expect(json.length).toBeLessThan(auditedDataCharsMax + 1_000);
+    expect(JSON.parse(json).items.at(-1)).toMatch(/^hmac-sha256:/);
+  });
+
+  it('counts a name with its escapes', () => {
+    const json = serializeWithHashedValues(fingerprints, { ['\u0001'.repeat(auditedDataCharsMax / 2)]: true });
+    expect(Object.keys(JSON.parse(json))).toEqual(['fingerprint']);
   });
 
   it('collapses values beyond hashedValuesPerLineMax into one fingerprint', () => {

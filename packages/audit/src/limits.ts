@@ -11,8 +11,8 @@ export const auditDataDepthMax = 72;
 export const hashedValuesPerLineMax = 2000;
 
 /**
- * Characters of names, HMACs and plain text in the data of a request or response, after which further fields share one
- * HMAC. It fits `hashedValuesPerLineMax` values with names of ordinary length.
+ * Characters of names, HMACs and plain values in the data of a request or response, after which further fields share
+ * one HMAC. It fits `hashedValuesPerLineMax` values with names of ordinary length.
  */
 export const auditedDataCharsMax: number = 256 * KiB;
 
