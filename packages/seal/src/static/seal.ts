@@ -1,3 +1,4 @@
+import { existsSync, realpathSync } from 'node:fs';
 import { relative, sep } from 'node:path';
 import { defineSeal, type AutoSealDefinition } from '../seal-kind.ts';
 import { readStaticKey, createStaticSeal } from './static-seal.ts';
@@ -19,6 +20,12 @@ export const staticKey: AutoSealDefinition = defineSeal<{ readonly name: string;
   open: ({ name, keyFile }, { random }) => createStaticSeal({ name, key: readStaticKey(keyFile), random }),
 });
 
+/** Compares the paths as they are written, and also with their symbolic links resolved. */
 function isInsideDirectory(directory: string, file: string): boolean {
-  return relative(directory, file).split(sep)[0] !== '..';
+  if (isBelow(directory, file)) return true;
+  return existsSync(directory) && existsSync(file) && isBelow(realpathSync(directory), realpathSync(file));
+}
+
+function isBelow(directory: string, path: string): boolean {
+  return relative(directory, path).split(sep)[0] !== '..';
 }

@@ -1,10 +1,10 @@
 import { Pkcs11Libraries } from '@lockstep/pkcs11/libraries';
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as kinds from '@lockstep/seal/seals';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parseConfig, createConfigSectionSchema } from '../../../config-reader.ts';
 import { type EnvironmentVariables, createSealsSchema } from './seal-config.ts';
 
@@ -184,5 +184,22 @@ describe('seal configuration', () => {
     ],
   ])('rejects %j', (seal, message) => {
     expect(() => read(seal)).toThrow(message);
+  });
+});
+
+describe('a static key and a data directory that is a link', () => {
+  beforeAll(() => {
+    mkdirSync(join(directory, 'disk'));
+    for (const key of ['disk/key', 'outside-key']) writeFileSync(join(directory, key), '');
+    const links = { data: 'disk', folder: 'data', inward: 'data/key', outward: 'outside-key' };
+    for (const [name, target] of Object.entries(links)) symlinkSync(target, join(directory, name));
+  });
+
+  test.each(['disk/key', 'folder/key', 'inward'])('rejects %s, which is inside', (key_file) => {
+    expect(() => read({ type: 'static', key_file })).toThrow('seal.key_file must not be inside the data directory');
+  });
+
+  test('accepts a link to a key outside', () => {
+    expect(read({ type: 'static', key_file: 'outward' })).toMatchObject([{ keyFile: join(directory, 'outward') }]);
   });
 });
