@@ -12,7 +12,8 @@ it.each([
     'runtime',
     `NODE_COMPILE_CACHE NODE_V8_COVERAGE NODE_REDIRECT_WARNINGS NODE_REPL_EXTERNAL_MODULE NODE_OPTIONS SSLKEYLOGFILE
     PYTHONPYCACHEPREFIX PYTHONBREAKPOINT PYTHONWARNINGS Npm_Config_Script_Shell npm_config_registry PIP_INDEX_URL GEM_HOME
-    JAVA_OPTS GIT_EXTERNAL_DIFF GIT_CONFIG_KEY_0 GIT_REF_PARANOIA https_proxy REQUESTS_CA_BUNDLE AWS_ENDPOINT_URL_STS`,
+    JAVA_OPTS GIT_EXTERNAL_DIFF GIT_CONFIG_KEY_0 GIT_REF_PARANOIA https_proxy REQUESTS_CA_BUNDLE AWS_ENDPOINT_URL_STS
+    JUPYTER_CONFIG_DIR JUPYTER_CONFIG_PATH JUPYTER_PATH JUPYTER_DATA_DIR IPYTHONDIR`,
   ],
 ])('reserves the %s variables that make a program load code, write files or trust another server', (kind, names) => {
   expect(split(names).filter((name) => findReservation({ name, value: 'a' }) !== kind)).toEqual([]);
@@ -21,7 +22,7 @@ it.each([
 it('allows credentials and ordinary settings, also in a reserved family', () => {
   const names = split(`NODE_ENV NODE_AUTH_TOKEN NODE_NAME LD_SDK_KEY GIT_PASSWORD GITHUB_TOKEN GOOGLE_API_KEY PGPASSWORD
     AWS_SECRET_ACCESS_KEY VAULT_TOKEN DATABASE_URL DB_PATH APP_NODE_OPTIONS path TEMP PYTHONUNBUFFERED
-    PYTHONDONTWRITEBYTECODE GIT_COMMIT GIT_COMMIT_SHA GIT_SHA NODE_VERSION`);
+    PYTHONDONTWRITEBYTECODE GIT_COMMIT GIT_COMMIT_SHA GIT_SHA NODE_VERSION JUPYTER_TOKEN JUPYTER_PORT`);
   expect(names.filter((name) => findReservation({ name, value: '/a b' }) !== undefined)).toEqual([]);
 });
 
@@ -48,7 +49,7 @@ it('ignores case on Windows, and reserves its own variables there', () => {
 });
 
 it('knows the names that 0.1.0-rc.2 refuses', () => {
-  expect(split('ENV GIT_SHA JAVA_OPTS NODE_ENV LD_SDK_KEY PORT').filter(isReservedInRc2)).toEqual(
+  expect(split('ENV GIT_SHA JAVA_OPTS NODE_ENV LD_SDK_KEY PORT JUPYTER_CONFIG_DIR').filter(isReservedInRc2)).toEqual(
     split('ENV GIT_SHA JAVA_OPTS'),
   );
 });

@@ -28,7 +28,7 @@ export function findReservation({ name, value }: VariableAssignment, isWindows =
   const harmlessValue = harmlessValues.get(isWindows ? name.toUpperCase() : name);
   if (harmlessValue !== undefined && (value === undefined || harmlessValue.test(value))) return undefined;
   if (matches(systemNames) || (isWindows && matches(windowsNames))) return 'system';
-  if (matches(runtimeNames)) return 'runtime';
+  if (matches(runtimeNames) || matches(runtimeNamesAfterRc2)) return 'runtime';
   if (matches(credentialsAndLabels) || matches(harmlessSettings)) return undefined;
   if (matches(systemFamilies)) return 'system';
   if (matches(numericLimits) && (value === undefined || /^\d+$/.test(value))) return undefined;
@@ -44,7 +44,8 @@ export function describeReserved(names: readonly string[]): string {
 
 /**
  * Reports whether 0.1.0-rc.2 refuses a definition that names this variable. That version has the same lists, apart from
- * the harmless ones. A name that is added to a list only delays such a definition until the upgrade is finished.
+ * the harmless ones and `runtimeNamesAfterRc2`. A name that is added to another list only delays such a definition
+ * until the upgrade is finished.
  */
 export function isReservedInRc2(name: string): boolean {
   const isListed = [systemNames, runtimeNames].some(({ exact }) => exact.test(name));
@@ -85,6 +86,8 @@ const runtimeNames = listNames(
   'SSL_CERT_(FILE|DIR)|SSLKEYLOGFILE|(AWS|CURL|REQUESTS)_CA_BUNDLE|CURL_HOME|(HTTPS?|ALL)_PROXY|(https?|all)_proxy',
   'KUBECONFIG|DOCKER_(HOST|CONFIG)|AWS_(CONFIG_FILE|SHARED_CREDENTIALS_FILE|ENDPOINT_URL\\w*)',
 );
+
+const runtimeNamesAfterRc2 = listNames('JUPYTER_(CONFIG_DIR|CONFIG_PATH|DATA_DIR|PATH)|IPYTHONDIR');
 
 // Loaders, runtimes and package managers add variables with each release, so all of their names are reserved.
 const systemFamilies = listNames('(LD|DYLD|GLIBC|OPENSSL|BASH|XDG|SYSTEMD)_\\w+');
