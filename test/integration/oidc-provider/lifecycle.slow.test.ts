@@ -224,6 +224,10 @@ test.each<readonly [string, Withdrawal]>([
   ['the assignment changes', (name) => root.write(`identity/oidc/assignment/${name}`, { group_names: [] })],
   ['the auth method is disabled', (name) => root.send('DELETE', `sys/auth/${name}`)],
   ['the entity is contained', (name) => startContainment(root, `entity:${name}`)],
+  [
+    'the user changes her password',
+    (name) => root.write(`auth/${name}/login/ann/password`, { password: 'pw', new_password: 'a-longer-password' }),
+  ],
   ['the client is turned off', (name) => root.write(`identity/oidc/client/${name}`, { authorization_code: false })],
   [
     'the client is replaced',
