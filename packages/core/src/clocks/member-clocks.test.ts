@@ -194,3 +194,32 @@ test('a new leader uses the clocks of the reachable voters', () => {
   expect(next).toBeGreaterThan(1);
   expect(Math.abs(Number(measureLogTimeOffset(nodes, next)))).toBeLessThanOrEqual(100);
 });
+
+// Each test asserts the desired behavior. See the limits in "The leader reads the voters' clocks" of
+// docs/design/time.md.
+describe('known limits', () => {
+  test.fails('one slow clock does not hold the time back while another voter is down', () => {
+    const nodes = startCluster({ 2: -30_000 });
+    nodes.crash(3);
+    nodes.time.pass(voterClockReadingTtlMs + 5_000);
+    expect(Math.abs(Number(measureLogTimeOffset(nodes)))).toBeLessThanOrEqual(100);
+  });
+
+  test.fails('a read includes a suspend of all machines for a few seconds, before the next poll', () => {
+    const nodes = startCluster();
+    for (const id of [1, 2, 3]) nodes.aheadMs.set(NodeId(id), 8_000);
+    expect(Math.abs(Number(measureLogTimeOffset(nodes)) - 8_000)).toBeLessThanOrEqual(100);
+  });
+
+  test.fails('a leader whose clock steps twice a second confirms reads while a voter is down', () => {
+    const nodes = startCluster();
+    nodes.crash(3);
+    const outcomes: ReadOutcome[] = [];
+    for (let step = 1; step <= 20; step++) {
+      nodes.aheadMs.set(NodeId(1), step * -20_000);
+      if (step === 1) nodes.get(1).node.readIndex((outcome) => outcomes.push(outcome));
+      nodes.time.pass(500);
+    }
+    expect(outcomes).toMatchObject([{ kind: 'confirmed' }]);
+  });
+});

@@ -1,6 +1,6 @@
 // Key proofs in the cipher of 0.1.0-rc.2. See the second rule of "Joining the cluster" in SECURITY.md.
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { statusReportIntervalMs } from '../limits.ts';
 import {
   buildAddLearnerStep,
@@ -180,18 +180,19 @@ test('an upgraded voter that missed the promotion of a leader that runs rc.2 cat
 
 /** Relays a request that a restored copy has encrypted in the legacy cipher for a member with the target's ID. */
 function relayRequest(nodes: TestNodes, target: TestNode, request: RelayedRequest, targetRun: number): void {
+  const { from } = request;
   const run = 77;
   const disk = { disk: 'ok', freeBytes: 9_000, stopBytes: 0, checkpoint: undefined, build: rc3Build } as const;
   const report = { run, sequence: 1, term: 0, lastIndex: 0, floor: 0, problems: [], ...disk };
-  nodes.network.forge(learner, target.id, { kind: 'report', from: learner, report });
+  nodes.network.forge(from, target.id, { kind: 'report', from, report });
 
   const associatedData = Buffer.alloc(40);
-  for (const [at, value] of [learner, target.id, run, targetRun, 1].entries())
+  for (const [at, value] of [from, target.id, run, targetRun, 1].entries())
     associatedData.writeBigUInt64BE(BigInt(value), at * 8);
   const cipher = target.machine.memberSealer()?.legacy ?? expect.unreachable();
   const sealed = cipher.seal(associatedData, encodeMessages([request]));
   const { kind: about, id } = request;
-  nodes.network.forge(learner, target.id, { kind: 'sealed', from: learner, sequence: 1, about, id, sealed });
+  nodes.network.forge(from, target.id, { kind: 'sealed', from, sequence: 1, about, id, sealed });
 }
 
 /** Returns a node's process ID, which every member learns from the node's status reports. */
@@ -261,6 +262,49 @@ test('long after the upgrade, a voter that restarts with a corrupt state does no
   nodes.time.pass(20);
 
   expect(served).toEqual([]);
+});
+
+// Each test asserts the desired behavior. See the last limit in "Join tokens" of docs/reference/security.md.
+describe("known limits: a thief has a voter's TLS key, and is a member of a restored copy", () => {
+  test.fails('a leader that has not applied the upgrade yet does not commit her relayed write', () => {
+    const nodes = startUpgradedCluster();
+    const stolen = nodes.leader();
+    const runs = new Map(voters.map((id) => [id, id === stolen.id ? 0 : readRunId(stolen, id)]));
+    stolen.node.propose(Buffer.from(finish), () => undefined);
+    nodes.until(() => stolen.machine.texts.join().includes(finish), 1);
+    nodes.partitioned.add(stolen.id);
+    nodes.crash(stolen.id);
+    nodes.until(() => nodes.running.some(({ node }) => node.status().raft.role === 'leader'), 1);
+    nodes.partitioned.clear();
+    const successor = nodes.leader();
+
+    const request = { kind: 'propose', from: stolen.id, id: 1, transactions: [Buffer.from('relayed')] } as const;
+    relayRequest(nodes, successor, request, runs.get(successor.id) ?? 0);
+    nodes.time.pass(5 * statusReportIntervalMs);
+
+    expect(successor.machine.texts.join()).not.toContain('relayed');
+  });
+
+  test.fails('a voter that restarts with a corrupt state does not serve her relayed request', () => {
+    const nodes = startUpgradedCluster();
+    const leader = nodes.leader();
+    writeAndWait(nodes, leader, finish);
+    const [id = learner, stolen = learner] = voters.filter((voter) => voter !== leader.id);
+    const { image, machine } = nodes.crash(id);
+    machine.isStateCorrupt = true;
+    machine.onInstall = () => undefined;
+    const served: string[] = [];
+    const onMemberRequest = (data: Uint8Array): void => void served.push(decodeText(data));
+    nodes.crash(stolen);
+    const target = nodes.start(id, voters, { image, machine, onMemberRequest });
+    nodes.time.pass(statusReportIntervalMs);
+
+    const ask = { kind: 'member', data: Buffer.from('relayed') } as const;
+    relayRequest(nodes, target, { kind: 'leader-request', from: stolen, id: 1, ask }, readRunId(leader, id));
+    nodes.time.pass(20);
+
+    expect(served).toEqual([]);
+  });
 });
 
 /**

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Caller } from '@lockstep/contract/engine';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { database } from '../engine.ts';
 import { rotateRootPasswordIfDue } from './rotate-root.ts';
 
@@ -83,4 +83,29 @@ test('does not confirm a guessed password', async () => {
   const guess = async (password: string) =>
     (await engine.request('write', 'config/b', { ...common, password, rotation_period: '1h' })).warnings;
   expect(await guess('first')).toEqual(await guess('wrong'));
+});
+
+// Each test asserts the desired behavior. See the limits in "Several connections to one server" of
+// docs/engines/database.md.
+describe('known limits', () => {
+  test.fails('a root rotation does not confirm a guess of another connection’s password', async () => {
+    const isRefused = async (password: string): Promise<boolean> => {
+      const engine = await connect(shop, { ...mail, password }, 'deny');
+      const [outcome] = await Promise.allSettled([engine.decide('write', 'rotate-root/b')]);
+      return outcome.status === 'rejected';
+    };
+    expect(await isRefused('first')).toBe(await isRefused('wrong'));
+  });
+
+  test.fails('a connection with a wrong password does not block a static role for its username', async () => {
+    const engine = await connect(shop, { ...mail, username: 'app', password: 'wrong' });
+    await expect(engine.decide('write', 'static-roles/app', role)).resolves.toBeDefined();
+  });
+
+  test.fails('a connection that is written during a root rotation does not escape the check', async () => {
+    const engine = await connect(shop, { ...mail, username: 'other' });
+    const rotation = await engine.decide('write', 'rotate-root/a');
+    await engine.request('write', 'config/b', common);
+    expect(engine.record(rotation).kind).toBe('conflict');
+  });
 });
