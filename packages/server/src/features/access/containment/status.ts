@@ -59,7 +59,7 @@ const itemKinds: Record<json.ExposedItem['kind'], readonly [list: ListName, acti
   entity: ['review', 'This entity has logged in with the same credential. Contain it, unless it is another client.'],
   change: [
     'review',
-    'Find it in the audit log, and undo it if it is hostile. Replace any secret whose value it wrote.',
+    'Find it in the audit log, and undo it if it is hostile. Replace any secret that the principal wrote.',
   ],
 };
 
