@@ -66,6 +66,8 @@ test('every command of docs/delivery/relay.md does what the page says', async ()
   const ports = await reservePorts();
   await runPage(
     readPage('docs/delivery/relay.md').replaceAll('5433', `${ports.http}`).replaceAll('9187', `${ports.grpc}`),
+    // run.md has left a .lockstep-env in the shared folder.
+    mkdtempSync(join(folder, 'relay-')),
   );
   await expect.poll(() => cluster.listLeases(path)).toEqual([]);
 });
