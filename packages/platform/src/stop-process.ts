@@ -8,7 +8,7 @@ import { listDescendants, type ProcessIdentity, selectRunning } from './process-
  * Sends SIGTERM, and SIGKILL after `timeoutMs`, to a process and its descendants. A shell does not pass signals on, so
  * a server that it has started would otherwise keep its port. Windows has no SIGTERM, and ends the processes at once.
  *
- * @param earlier - Descendants from {@link listRunningDescendants}. They are stopped even if they have lost their parent.
+ * @param earlier - Descendants from {@link listRunningDescendants}, which may have lost their parent since.
  */
 export async function stopProcessTree(
   child: ChildProcess,
