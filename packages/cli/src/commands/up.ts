@@ -26,7 +26,10 @@ export function buildUpCommand(terminal: Terminal): Command {
     )
     .addOption(new Option('--join', 'join a cluster; reads the invitation from a prompt or stdin').conflicts('restore'))
     .option('--restore <snapshot>', 'start a new node with the data of this snapshot, or replace a corrupt one')
-    .option('--seal-key <file>', "with --restore: the old node's seal.key, or a file with its base64 text")
+    .option(
+      '--seal-key <file>',
+      "with --restore: the snapshot's seal key, such as seal.key, or a file with its base64 text",
+    )
     .action(async (options: UpOptions, self: Command) => {
       if (self.optsWithGlobals<GlobalOptions>().address !== undefined)
         throw createLocalError('up does not support --address', 'Use --host and --port.');

@@ -1,4 +1,6 @@
+import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { readFileChunks } from '../snapshots/read-file-chunks.ts';
 import { downloadVerifiedSnapshot } from '../snapshots/snapshot-store.ts';
 import { createDirectoryBackupStore } from '../snapshots/stores/directory-store.ts';
 import { abandonedUploadAgeMs } from '../snapshots/stores/limits.ts';
@@ -36,7 +38,10 @@ export async function maintainNode(session: NodeSession): Promise<never> {
   }
 }
 
-/** Saves a snapshot unless there is one from the last day, and deletes the oldest. It only warns of a failure. */
+/**
+ * Saves a snapshot unless there is one from the last day with the cluster's current seals, and deletes the oldest.
+ * It only warns of a failure.
+ */
 export async function saveDailySnapshot(session: NodeSession): Promise<void> {
   const { terminal, folder } = session;
   const store = createDirectoryBackupStore(folder.snapshots);
@@ -44,7 +49,8 @@ export async function saveDailySnapshot(session: NodeSession): Promise<void> {
   const name = formatBackupName(new Date(nowMs));
   const dayAgo = formatBackupName(new Date(nowMs - snapshotIntervalMs));
   await warnOnFailure(session, 'save the daily snapshot', async () => {
-    if ((await listBackups(store)).some((backup) => backup.name > dayAgo && backup.name <= name)) return;
+    const recent = (await listBackups(store)).findLast((backup) => backup.name > dayAgo && backup.name <= name);
+    if (recent !== undefined && (await hasCurrentSeals(session, join(folder.snapshots, recent.name)))) return;
     await store.removeIncomplete(nowMs - abandonedUploadAgeMs);
     await withRootToken(session, (api) =>
       store.add(name, async (write) => {
@@ -53,6 +59,13 @@ export async function saveDailySnapshot(session: NodeSession): Promise<void> {
     );
     await pruneBackups(store, snapshotsMax, name);
   });
+}
+
+/** After a replacement of the seal key, the new key opens no earlier snapshot. A damaged snapshot has no seals. */
+async function hasCurrentSeals({ node }: NodeSession, file: string): Promise<boolean> {
+  const { inspectSnapshotStream } = await import('@lockstep/storage/snapshot-archive/inspect-snapshot');
+  const snapshot = await inspectSnapshotStream(readFileChunks(file)).catch(() => undefined);
+  return snapshot?.sealNames.toSorted().join() === node.sealNames.toSorted().join();
 }
 
 /** Runs a task whose failure must not stop the node, which can serve reads even with a full disk. */

@@ -13,10 +13,11 @@ import { snapshotApiPath } from '../snapshots/snapshot-store.ts';
 import type { Terminal } from '../terminal.ts';
 import { writePrivateFile } from '../user-files.ts';
 import { waitMsMax } from './limits.ts';
-import type { PlannedConfig } from './node-config.ts';
+import { assignSealKeyFile, type PlannedConfig, suggestSealKeyFile } from './node-config.ts';
 import type { NodeFolder } from './node-folder.ts';
 import { redeemInvitation } from './node-invitation.ts';
 import { type NodeSession, waitFor, withRootToken } from './node-session.ts';
+import { listSealKeyFiles, type SealKey } from './seal-keys.ts';
 
 export interface OriginOptions {
   readonly join?: boolean;
@@ -47,47 +48,60 @@ path "secret/undelete/*" { capabilities = ["update"] }
 
 /**
  * Writes the seal key and the configuration of a new node, and its identity or join token. It keeps an existing node.
+ *
+ * @returns The configuration with which to start the node. It has the seal of the invitation or the snapshot.
  */
 export async function createNode(
   terminal: Terminal,
   folder: NodeFolder,
-  config: PlannedConfig,
+  planned: PlannedConfig,
   options: OriginOptions,
-): Promise<void> {
-  if (options.restore !== undefined && options.sealKey !== undefined)
-    await checkSnapshot(folder, config, options.restore, readSealKey(options.sealKey));
+): Promise<PlannedConfig> {
+  const snapshotKey =
+    options.restore !== undefined && options.sealKey !== undefined
+      ? await checkSnapshot(planned, options.restore, readSealKey(options.sealKey))
+      : undefined;
   if (existsSync(folder.restoreMarker)) {
     if (options.restore === undefined)
       throw createLocalError(`the restore into ${folder.path} did not finish`, 'Repeat the command with --restore.');
     rmSync(folder.data, { recursive: true, force: true });
   }
   if (options.restore !== undefined) await setAsideCorruptData(terminal, folder);
-  if (existsSync(folder.identity)) return requireSameOrigin(folder, options);
-  requireNoEarlierNode(folder, config, options);
-  if (options.restore === undefined && options.join !== true && config.parsed.joinTokenFile !== undefined) return;
-  if (options.join === true) {
-    const { joinToken, sealKey } = await redeemInvitation(terminal, config.parsed.advertised.api);
-    rmSync(folder.setupMarker, { force: true });
-    await saveSealKey(terminal, folder, sealKey);
-    await saveConfig(config);
-    return await writeDurably(folder.joinToken, joinToken);
+  if (existsSync(folder.identity)) {
+    requireSameOrigin(folder, options);
+    return planned;
   }
-  if (options.sealKey !== undefined) await saveSealKey(terminal, folder, readSealKey(options.sealKey));
+  requireNoEarlierNode(folder, planned, options);
+  if (options.restore === undefined && options.join !== true && planned.parsed.joinTokenFile !== undefined)
+    return planned;
+  if (options.join === true) {
+    const { joinToken, sealKey } = await redeemInvitation(terminal, planned.parsed.advertised.api);
+    rmSync(folder.setupMarker, { force: true });
+    const config = await installSealKey(terminal, folder, planned, sealKey);
+    await saveConfig(config);
+    await writeDurably(folder.joinToken, joinToken);
+    return config;
+  }
+  const config = snapshotKey === undefined ? planned : await installSealKey(terminal, folder, planned, snapshotKey);
   if (options.restore !== undefined) await writeDurably(folder.restoreMarker, '');
-  else if (!existsSync(folder.sealKey)) await saveSealKey(terminal, folder, randomBytes(sealKeyBytes));
+  else if (!existsSync(folder.sealKey)) await writeDurably(folder.sealKey, randomBytes(sealKeyBytes));
   await saveConfig(config);
   await writeDurably(folder.setupMarker, '');
   rmSync(dirname(folder.identity), { recursive: true, force: true });
   const { bootstrapCluster } = await import('@lockstep/server/node/bootstrap/bootstrap-cluster');
   await bootstrapCluster(config, { nowMs: Date.now(), isDryRun: false });
+  return config;
 }
 
 export async function saveConfig({ file, content }: PlannedConfig): Promise<void> {
   await writeDurably(file, formatJson(content));
 }
 
-/** Verifies a snapshot's checksums, fact version and seal key, so that a wrong file changes nothing in the folder. */
-async function checkSnapshot(folder: NodeFolder, { parsed }: PlannedConfig, file: string, key: Buffer): Promise<void> {
+/**
+ * Verifies a snapshot's checksums, fact version and seal key, so that a wrong file changes nothing in the folder.
+ * Returns the key with the name of its seal, or undefined if the snapshot needs no key.
+ */
+async function checkSnapshot({ parsed }: PlannedConfig, file: string, key: Buffer): Promise<SealKey | undefined> {
   const { inspectSnapshotStream } = await import('@lockstep/storage/snapshot-archive/inspect-snapshot');
   const { checkSealKey } = await import('@lockstep/server/features/cluster/snapshots/check-seal-key');
   const { checkFactVersion } = await import('@lockstep/server/features/cluster/snapshots/check-fact-version');
@@ -99,11 +113,10 @@ async function checkSnapshot(folder: NodeFolder, { parsed }: PlannedConfig, file
   const snapshot = await readHeader().catch((error: Error) => {
     throw createLocalError(`cannot restore ${file}: ${error.message}`, 'Nothing was changed. Choose another snapshot.');
   });
-  await checkSealKey(snapshot, parsed.seals, { keyFile: folder.sealKey, key: new Secret(key) }).catch(
-    (error: Error) => {
-      throw createLocalError(`cannot restore ${file}: ${error.message}`, `Nothing was changed. ${sealKeyHint}`);
-    },
-  );
+  const sealName = await checkSealKey(snapshot, parsed.seals, new Secret(key)).catch((error: Error) => {
+    throw createLocalError(`cannot restore ${file}: ${error.message}`, `Nothing was changed. ${sealKeyHint}`);
+  });
+  return sealName === undefined ? undefined : { sealName, key };
 }
 
 /** Makes room for a restore if the folder's node has no usable state. A restore never replaces a healthy node. */
@@ -143,7 +156,7 @@ function requireNoEarlierNode(folder: NodeFolder, { parsed }: PlannedConfig, opt
   if (newest !== undefined)
     throw createLocalError(
       `${folder.path} has snapshots, but no data`,
-      `If other nodes still run, use --join. Otherwise, add: --restore ${join(folder.snapshots, newest)} --seal-key ${folder.sealKey}`,
+      `If other nodes still run, use --join. Otherwise, add: --restore ${join(folder.snapshots, newest)} --seal-key ${suggestSealKeyFile(folder, parsed)}`,
     );
 }
 
@@ -152,6 +165,20 @@ function readSealKey(file: string): Buffer {
   const key = content.length === sealKeyBytes ? content : Buffer.from(content.toString(), 'base64');
   if (key.length === sealKeyBytes) return key;
   throw createLocalError(`${file} is neither a seal key of ${sealKeyBytes} bytes nor its base64 text`);
+}
+
+/** Returns a configuration that has the key's seal. Saves the key as `seal.key`, unless that seal already has it. */
+async function installSealKey(
+  terminal: Terminal,
+  folder: NodeFolder,
+  config: PlannedConfig,
+  { sealName, key }: SealKey,
+): Promise<PlannedConfig> {
+  const file = listSealKeyFiles(config.parsed).find((seal) => seal.sealName === sealName)?.file;
+  if (file !== undefined && existsSync(file) && readFileSync(file).equals(key)) return config;
+  const assigned = await assignSealKeyFile(folder, config, sealName);
+  await saveSealKey(terminal, folder, key);
+  return assigned;
 }
 
 /** Keeps a different earlier key under another name, because it may be the only key of some snapshots. */

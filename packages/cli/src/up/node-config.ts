@@ -4,15 +4,17 @@ import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjectField } from '@lockstep/contract/json';
+import { getObjectField, isJsonObject } from '@lockstep/contract/json';
 import type { DynamicMembershipConfig } from '@lockstep/server/node/config/config';
 import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
 import { createLocalError } from '../failure.ts';
+import { formatValue } from '../output.ts';
 import { parseAnswer } from '../starting-files/answers.ts';
 import { defaultPort } from '../token-source.ts';
 import { getErrorCode } from '../user-files.ts';
 import { auditBytesMax, auditFileBytesMax } from './limits.ts';
 import type { NodeFolder } from './node-folder.ts';
+import { defaultSealName, listSealKeyFiles } from './seal-keys.ts';
 
 export interface AddressOptions {
   readonly host?: string;
@@ -60,10 +62,33 @@ export async function planConfig(
   });
 }
 
+/** Returns a configuration in which the static seal of this name, and no other, has its key in `seal.key`. */
+export async function assignSealKeyFile(
+  folder: NodeFolder,
+  { file, content, parsed }: PlannedConfig,
+  sealName: string,
+): Promise<PlannedConfig> {
+  const displaced = listSealKeyFiles(parsed).filter((seal) => seal.file === folder.sealKey);
+  const replacedNames = [sealName, ...displaced.map((seal) => seal.sealName)];
+  const kept = [content['seal']]
+    .flat()
+    .filter(isJsonObject)
+    .filter((seal) => !replacedNames.includes(formatValue(seal['name'] ?? seal['type'])));
+  const assigned = { ...defaultSeal, ...(sealName !== defaultSealName && { name: sealName }) };
+  return await parseContent(file, { ...content, seal: kept.length === 0 ? assigned : [...kept, assigned] });
+}
+
+/** Returns the key file to suggest for a restore. A replacement adds its seal last, so that key is the newest. */
+export function suggestSealKeyFile(folder: NodeFolder, config: DynamicMembershipConfig): string {
+  return listSealKeyFiles(config).at(-1)?.file ?? folder.sealKey;
+}
+
+const defaultSeal = { type: 'static', key_file: 'seal.key' };
+
 const defaults: JsonObject = {
   node: { name: 'node-1' },
   data_dir: 'data',
-  seal: { type: 'static', key_file: 'seal.key' },
+  seal: defaultSeal,
   audit: [
     { type: 'file', path: 'audit/audit.log', rotate: { max_bytes: auditFileBytesMax, max_total_bytes: auditBytesMax } },
   ],

@@ -10,6 +10,7 @@ export interface NodeFolder {
   readonly isDefault: boolean;
   readonly lock: string;
   readonly config: string;
+  /** The file to which `up` writes a seal key. The configuration may name other files. */
   readonly sealKey: string;
   readonly data: string;
   /** Exists once the node has created or joined a cluster. */

@@ -7,11 +7,11 @@ import type { NodeFolder } from './node-folder.ts';
 import { getUnitFile } from './user-unit.ts';
 
 /** Returns the command that replaces a corrupt node's data with its newest daily snapshot, and what that loses. */
-export function adviseRestore(terminal: Terminal, folder: NodeFolder): string {
+export function adviseRestore(terminal: Terminal, folder: NodeFolder, sealKeyFile: string): string {
   const names = existsSync(folder.snapshots) ? readdirSync(folder.snapshots) : [];
   const newest = names.toSorted().findLast((name) => parseBackupTime(name) !== undefined);
   const snapshot = newest === undefined ? 'SNAPSHOT' : join(folder.snapshots, newest);
-  const words = ['lockstep', 'up', '--dir', folder.path, '--restore', snapshot, '--seal-key', folder.sealKey];
+  const words = ['lockstep', 'up', '--dir', folder.path, '--restore', snapshot, '--seal-key', sealKeyFile];
   // With this option, the command stops the unit itself.
   if (existsSync(getUnitFile(terminal, folder))) words.push('--systemd');
   const command = words.map((word) => quoteForShell(word)).join(' ');

@@ -6,12 +6,20 @@ import type { Terminal } from '../terminal.ts';
 import { slowStartMs, snapshotsMax, waitMsMax } from './limits.ts';
 import { maintainNode, saveDailySnapshot, warnOnFailure } from './maintenance.ts';
 import { createNode, type OriginOptions, saveConfig, setUpCluster } from './new-node.ts';
-import { type AddressOptions, isLoopbackUrl, planConfig, type PlannedConfig, requireFreePorts } from './node-config.ts';
+import {
+  type AddressOptions,
+  isLoopbackUrl,
+  planConfig,
+  type PlannedConfig,
+  requireFreePorts,
+  suggestSealKeyFile,
+} from './node-config.ts';
 import { saveContext } from './node-context.ts';
 import { locateFolder, type NodeFolder, prepareFolder } from './node-folder.ts';
 import { printInvitation } from './node-invitation.ts';
 import { connect, type NodeSession, waitFor } from './node-session.ts';
 import { adviseRestore } from './restore-advice.ts';
+import { listSealKeyFiles, type SealKeyFile } from './seal-keys.ts';
 import { getUnitName, installUnit, pauseUnit } from './user-unit.ts';
 
 export interface UpOptions extends AddressOptions, OriginOptions {
@@ -29,16 +37,17 @@ export async function runUp(terminal: Terminal, options: UpOptions): Promise<voi
   if (options.restore !== undefined) accessSync(options.restore, constants.R_OK);
   process.umask(0o077);
   prepareFolder(folder);
-  const config = await planConfig(folder, options);
+  const planned = await planConfig(folder, options);
   await using opened = new AsyncDisposableStack();
   if (options.systemd === true) opened.defer(pauseUnit(folder));
   const running = opened.use(new AsyncDisposableStack());
   running.defer(await lockFolder(folder));
-  await requireFreePorts(config.parsed);
-  await createNode(terminal, folder, config, options);
+  await requireFreePorts(planned.parsed);
+  const config = await createNode(terminal, folder, planned, options);
   const { ManagedNode } = await import('@lockstep/server/managed-node');
   const isNew = existsSync(folder.setupMarker);
-  const node = await ManagedNode.start(config, isNew, () => adviseRestore(terminal, folder));
+  const sealKeyFile = suggestSealKeyFile(folder, config.parsed);
+  const node = await ManagedNode.start(config, isNew, () => adviseRestore(terminal, folder, sealKeyFile));
   running.defer(() => node.close());
   // A server reloads on SIGHUP. On a terminal, the signal means that the window was closed.
   if (terminal.isStdoutTty === true) process.once('SIGHUP', () => process.kill(process.pid, 'SIGTERM'));
@@ -104,7 +113,7 @@ async function waitUntilReady({ node, terminal, folder, config }: NodeSession): 
   const explanations = {
     ready: '',
     rebuilding: 'The node is rebuilding its corrupt state from its log.\n',
-    sealed: `The node is still sealed. Check that ${folder.sealKey} is the key of this data, and start it again.\n`,
+    sealed: `The node is still sealed. Stop it, check that ${folder.config} names one of the cluster's seals (${node.sealNames.join(', ')}) and the file with its key, and start it again.\n`,
     'no-leader': `Waiting for a leader. Most of the cluster's nodes must run, and reach this one at ${config.advertised.peer}.\n`,
   };
   terminal.printError(explanations[await checkReadiness()]);
@@ -122,29 +131,34 @@ function createRemovedError(folder: NodeFolder): CliError {
 function formatSummary({ terminal, folder, config, node }: NodeSession, context: string | undefined): string {
   const { api } = config.advertised;
   const listened = config.http.host === '0.0.0.0' ? 'all network interfaces' : config.http.host;
+  const keyFiles = listSealKeyFiles(config);
+  const usedKeyFiles = keyFiles.filter(({ sealName }) => node.sealNames.includes(sealName));
+  const keyLines = keyFiles.map(
+    (seal) => `  Seal key   ${seal.file}${usedKeyFiles.includes(seal) ? '' : ' (not in use)'}\n`,
+  );
   return `Lockstep is ready at ${api}, ${isLoopbackUrl(api) ? 'for this machine only' : `and listens on ${listened}`}.
 ${context === undefined ? '' : describeContext(terminal, context)}
-  Seal key   ${folder.sealKey}
-  Data       ${folder.data}
+${keyLines.join('')}  Data       ${folder.data}
   Snapshots  ${folder.snapshots} (daily, the last ${snapshotsMax})
   Audit log  ${folder.audit}
   Console    ${api}/ui/ (open it with: lockstep console)
 
-${describeBackup(folder, node.sealNames)}
+${describeBackup(usedKeyFiles, node.sealNames)}
 
 ${describeNextSteps(node.peerUrls.length + 1)}
 
 `;
 }
 
-function describeBackup(folder: NodeFolder, sealNames: readonly string[]): string {
-  if (!sealNames.includes('static'))
-    return `The cluster no longer uses that seal key, so the key restores only earlier snapshots.
+function describeBackup(usedKeyFiles: readonly SealKeyFile[], sealNames: readonly string[]): string {
+  const newest = usedKeyFiles.at(-1);
+  if (newest === undefined)
+    return `The cluster uses no seal key of this node, so such a key restores only earlier snapshots.
 New snapshots need one of these seals: ${sealNames.join(', ')}. See docs/operations/snapshots.md.`;
   return `The seal key, together with the data or a snapshot, reveals every secret.
 Back up the key once and the snapshots regularly, in two separate places.
 A restore needs both, because snapshots do not contain the key.
-The key is binary. For a password manager, run: base64 ${folder.sealKey}`;
+The key is binary. For a password manager, run: base64 ${newest.file}`;
 }
 
 function describeNextSteps(nodeCount: number): string {

@@ -388,19 +388,48 @@ test('a trial restore next to a node does not select its context', async () => {
   await up.kill();
 });
 
-test('does not advise a backup of a seal key that the cluster no longer uses', async () => {
+test('invites, saves and restores with a seal key that has replaced the first', async () => {
   await (await spawnUp('moved', `--port=${port}`).ready()).kill();
   const config = JSON.parse(readFileSync(getFile('moved', 'node.json'), 'utf8'));
   const seal = [config.seal, { type: 'static', name: 'other', key_file: 'other.key' }];
+  const [oldKey, newKey] = [getFile('moved', 'seal.key'), getFile('moved', 'other.key')];
   writeFileSync(getFile('moved', 'node.json'), JSON.stringify({ ...config, seal }));
-  writeFileSync(getFile('moved', 'other.key'), randomBytes(32), { mode: 0o600 });
+  writeFileSync(newKey, randomBytes(32), { mode: 0o600 });
   const before = await spawnUp('moved').ready();
-  expect(before.output()).toContain('Back up the key');
-  for (const line of ['seal add other', 'seal remove static'])
+  expect.soft(before.output()).toContain(`base64 ${oldKey}`);
+  expect.soft(before.output()).toContain(`${newKey} (not in use)`);
+  expect(await cli('moved', 'seal add other')).toMatchObject({ code: 0 });
+  expect
+    .soft(await cli('moved', 'up --invite'))
+    .toMatchObject({ code: 1, out: '', err: expect.stringContaining('several seal keys') });
+  for (const line of ['seal remove static', 'seal add shamir', 'kv put secret/example GREETING=hello'])
     expect(await cli('moved', line)).toMatchObject({ code: 0 });
+
+  // The node has the old key, but must not hand it over.
+  writeFileSync(getFile('moved', 'node.json'), JSON.stringify(config));
+  expect.soft(await cli('moved', 'up --invite')).toMatchObject({ code: 1, out: '' });
+  expect.soft((await cli('moved', 'list sys/cluster/invites')).out).toBe('');
+  writeFileSync(getFile('moved', 'node.json'), JSON.stringify({ ...config, seal }));
+
   await before.kill();
   const after = await spawnUp('moved').ready();
-  await after.kill();
-  expect(after.output()).not.toContain('Back up the key');
-  expect(after.output()).toContain('one of these seals: other');
+  expect.soft(after.output()).toContain(`base64 ${newKey}`);
+  expect.soft(after.output()).toContain(`${oldKey} (not in use)`);
+  const { out: input } = await cli('moved', 'up --invite');
+  const joined = spawnUp('joined', `--join --port=${port + 10}`, { input });
+  await until(() => /is ready|still sealed/.test(joined.output()) || joined.child.exitCode !== null);
+  expect(joined.output()).toContain(`base64 ${getFile('joined', 'seal.key')}`);
+  expect(readFileSync(getFile('joined', 'seal.key'))).toEqual(readFileSync(newKey));
+  expect(await readSecret('joined')).toMatchObject(found);
+  for (const up of [after, joined]) await up.kill();
+
+  // The first daily snapshot needs the old key, so the restarted node has saved another.
+  const newest = getFile('moved', `snapshots/${readdirSync(getFile('moved', 'snapshots')).toSorted().at(-1)}`);
+  const restore = `--restore ${newest} --seal-key`;
+  rmSync(getFile('moved', 'data'), { recursive: true });
+  await spawnUp('moved').fails(`${restore} ${newKey}`);
+  await spawnUp('moved', `${restore} ${oldKey}`).fails('Check that --seal-key');
+  const restored = await spawnUp('elsewhere', `--port=${port} ${restore} ${newKey}`).ready();
+  expect(await readSecret('elsewhere')).toMatchObject(found);
+  await restored.kill();
 });

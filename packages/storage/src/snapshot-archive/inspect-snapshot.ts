@@ -13,6 +13,8 @@ export interface InspectedSnapshot extends SavedSnapshot {
   readonly fileBytes: number;
   /** Types of the snapshot's seals. Any one of them can unseal a cluster after a forced restore. */
   readonly sealKinds: readonly string[];
+  /** Names of those seals. */
+  readonly sealNames: readonly string[];
   /** The key versions with which those seals unseal, as `SEAL: VERSION`. */
   readonly sealKeys: readonly string[];
   readonly unsealShares: number;
@@ -43,6 +45,7 @@ export async function inspectSnapshotStream(file: AsyncIterable<Uint8Array>): Pr
     fileId: id,
     fileBytes,
     sealKinds,
+    sealNames: seal.seals.map(({ name }) => name),
     sealKeys: seal.seals.filter(hasKeyVersions).map((one) => `${one.name}: ${listKeyVersions(one).join(' or ')}`),
     unsealShares: shares,
     unsealThreshold: threshold,

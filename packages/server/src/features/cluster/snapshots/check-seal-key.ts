@@ -1,34 +1,44 @@
 import { randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
+import { SealError } from '@lockstep/contract/seal';
 import type { Secret } from '@lockstep/contract/secret';
-import { unwrapRootKeyWithAutoSeals } from '@lockstep/seal/open-root-key';
+import { unwrapRootKeyWithAutoSeal } from '@lockstep/seal/root-key';
 import { decodeSealConfiguration } from '@lockstep/seal/seal-configuration';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
-import { createStaticSeal } from '@lockstep/seal/static/static-seal';
+import { createStaticSeal, staticSealType } from '@lockstep/seal/static/static-seal';
 import { requestDeadlineMs } from '../../../limits.ts';
 
 /**
- * Checks offline that a node with the given seals could open a snapshot, if `keyFile` held `key`. The check passes if
- * the snapshot has another of these seals, because that seal may open it without the key.
+ * Checks offline that a key opens one of a snapshot's static seals.
  *
- * @throws {LockstepError} `failed-precondition` if the node could not open the snapshot.
+ * @param nodeSeals - The seals of the node that is to restore the snapshot.
+ * @returns The name of the seal that the key opens. Undefined if no key is needed, because the snapshot has no static
+ *   seal, and the node has one of its others.
+ * @throws {LockstepError} `failed-precondition` in every other case.
  */
 export async function checkSealKey(
   snapshot: SavedSnapshot,
-  seals: readonly ConfiguredSeal[],
-  { keyFile, key }: { readonly keyFile: string; readonly key: Secret },
-): Promise<void> {
-  const configuration = decodeSealConfiguration(snapshot.seal);
-  const common = seals.filter(({ name }) => configuration.seals.some((seal) => seal.name === name));
-  if (!common.every(({ settings }) => 'keyFile' in settings && settings.keyFile === keyFile)) return;
-  const staticSeals = common.map(({ name }) => createStaticSeal({ name, key, random: randomBytes }));
-  try {
-    const signal = AbortSignal.timeout(requestDeadlineMs);
-    const rootKey = await unwrapRootKeyWithAutoSeals(configuration, staticSeals, signal);
-    rootKey.wipe();
-  } catch (cause) {
-    const names = configuration.seals.map(({ name }) => name).join(', ');
-    throw new LockstepError('failed-precondition', `the key opens none of the snapshot's seals (${names})`, { cause });
+  nodeSeals: readonly ConfiguredSeal[],
+  key: Secret,
+): Promise<string | undefined> {
+  const { clusterId, seals } = decodeSealConfiguration(snapshot.seal);
+  const staticSeals = seals.filter(({ kind }) => kind === staticSealType);
+  const signal = AbortSignal.timeout(requestDeadlineMs);
+  for (const guarded of staticSeals) {
+    const seal = createStaticSeal({ name: guarded.name, key, random: randomBytes });
+    try {
+      const rootKey = await unwrapRootKeyWithAutoSeal({ clusterId, guarded }, seal, signal);
+      rootKey.wipe();
+      return guarded.name;
+    } catch (error) {
+      if (!(error instanceof SealError)) throw error;
+    }
   }
+  const hasCommonSeal = seals.some(({ name, kind }) =>
+    nodeSeals.some((seal) => seal.name === name && seal.type === kind),
+  );
+  if (staticSeals.length === 0 && hasCommonSeal) return undefined;
+  const names = seals.map(({ name }) => name).join(', ');
+  throw new LockstepError('failed-precondition', `the key opens none of the snapshot's seals (${names})`);
 }
