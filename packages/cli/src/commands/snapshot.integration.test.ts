@@ -24,3 +24,15 @@ test('asks on a terminal before it restores the whole state', async () => {
     expect([code, (await node.call('GET', 'cubbyhole/later')).status]).toEqual(expected);
   }
 });
+
+test('says how to name the seal of a snapshot that has no key shares', async () => {
+  const node = await startTestNode();
+  onTestFinished(() => node.close());
+  const terminal = createTerminal(home, { VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken });
+  await runCli(`snapshot save ${home}/sealed`, terminal);
+  for (const command of ['test', 'restore --path=secret/a'])
+    expect.soft(await runCli(`snapshot ${command} ${home}/sealed`, terminal)).toMatchObject({
+      code: 1,
+      err: expect.stringMatching(/--config .* seals \(static\).*node\.json.*docs\/operations\/up\.md/s),
+    });
+});

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import { type Command, Option } from 'commander';
 import { command, connectToRootNamespace, type SessionFactory, type CommandSession } from '../command.ts';
-import { remoteErrorExitCode, createLocalError } from '../failure.ts';
+import { type CliError, remoteErrorExitCode, createLocalError } from '../failure.ts';
 import { collectRepeatedOption, parseWholeNumber } from '../option-values.ts';
 import { formatJson, type TableRow, toSortedRows, formatTable } from '../output.ts';
 import { type OutputFormat, type GlobalOptions, resolveOutputFormat, resolveClientSettings } from '../settings.ts';
@@ -142,18 +142,22 @@ function testCommand(terminal: Terminal): Command {
   const cmd = command(
     'test',
     'test a snapshot: restore it into a temporary node, and check that it unseals and serves requests',
-    ['lockstep snapshot test --config=/etc/lockstep/cluster.yaml backup.snapshot'],
+    [
+      'lockstep snapshot test --config=/etc/lockstep/cluster.yaml backup.snapshot',
+      'lockstep snapshot test --config ~/.local/share/lockstep/node.json backup.snapshot',
+    ],
   )
     .setProperties({ usesContext: false, fixedFormat: 'table' })
     .argument('<file>', fileArgument)
-    .requiredOption(
+    .option(
       '--config <file>',
-      'a cluster file or node configuration with an auto-unseal seal; key shares are not supported',
+      'required: a cluster file or node configuration with an auto-unseal seal; key shares are not supported',
     );
   return addS3BucketOptions(cmd).action(
-    async (location: string, options: S3BucketOptions & { readonly config: string }) => {
+    async (location: string, options: S3BucketOptions & { readonly config?: string }) => {
       await withSnapshotFile({ terminal, at: location, options }, async (file) => {
-        await inspectFile(terminal, file, location);
+        const snapshot = await inspectFile(terminal, file, location);
+        if (options.config === undefined) throw createMissingConfigError(snapshot);
         await testRestore(terminal, file, options.config);
       });
       terminal.print(`${location} was restored, opened, and served\n`);
@@ -165,6 +169,14 @@ async function testRestore(terminal: Terminal, file: string, configFile: string)
   await withRestoredNode(terminal, { file, opener: { by: 'seals', configFile } }, async () => undefined);
 }
 
+function createMissingConfigError({ sealNames }: InspectedSnapshot): CliError {
+  return createLocalError(
+    `--config must name a file that configures one of the snapshot's seals (${sealNames.join(', ')})`,
+    'Give the cluster file or a node configuration, such as ~/.local/share/lockstep/node.json of lockstep up.\n' +
+      'If you have only the seal key, see "Use a copy of the seal key" in docs/operations/up.md.',
+  );
+}
+
 function inspect(terminal: Terminal): Command {
   const cmd = command('inspect', "show a snapshot's metadata and verify its checksums, without a server", [
     'lockstep snapshot inspect backup.snapshot',
@@ -174,11 +186,11 @@ function inspect(terminal: Terminal): Command {
     .argument('<file>', fileArgument);
   return addS3BucketOptions(cmd).action(async (location: string, options: S3BucketOptions, self: Command) => {
     const global: GlobalOptions = self.optsWithGlobals();
-    const metadata = await withSnapshotFile(
+    const snapshot = await withSnapshotFile(
       { terminal, at: location, options },
       async (file) => await inspectFile(terminal, file, location),
     );
-    printSnapshot(terminal, metadata, resolveOutputFormat(global, terminal));
+    printSnapshot(terminal, snapshotToJson(snapshot), resolveOutputFormat(global, terminal));
   });
 }
 
@@ -228,9 +240,9 @@ function restore(connect: SessionFactory): Command {
       throw createLocalError('--verify requires --force', 'Other restores always verify the snapshot.');
     await withSnapshotFile({ terminal, at: location, options }, async (file) => {
       // Validate the file before uploading it.
-      const { file_bytes: bytes } = await inspectFile(terminal, file, location);
+      const snapshot = await inspectFile(terminal, file, location);
       if (options.path !== undefined)
-        return await restoreSelectedPaths(session, { file, options, self, paths: options.path });
+        return await restoreSelectedPaths(session, { file, snapshot, options, self, paths: options.path });
       if ([options.config, options.dryRun, options.overwrite].some((input) => input !== undefined))
         throw createLocalError('--config, --dry-run and --overwrite require --path', 'Nothing was changed.');
       if (terminal.isInteractive === true && options.yes !== true)
@@ -238,7 +250,7 @@ function restore(connect: SessionFactory): Command {
           terminal,
           `replace the cluster's whole state with ${location}, and lose all later writes`,
         );
-      await restoreFull(session, { file, bytes: Number(bytes) }, options);
+      await restoreFull(session, { file, bytes: snapshot.fileBytes }, options);
     });
   });
 }
@@ -286,6 +298,7 @@ async function restoreSelectedPaths(
   { terminal, format, exitWith, settings: { upDirectory } }: CommandSession,
   request: {
     readonly file: string;
+    readonly snapshot: InspectedSnapshot;
     readonly options: RestoreOptions;
     readonly self: Command;
     readonly paths: readonly string[];
@@ -295,6 +308,7 @@ async function restoreSelectedPaths(
   // A node of `lockstep up` has a seal key, and no key shares.
   const config = request.options.config ?? (upDirectory && locateFolder(terminal, upDirectory).config);
   if (force === true) throw createLocalError("--force replaces the whole state and can't be combined with --path");
+  if (config === undefined && request.snapshot.unsealShares === 0) throw createMissingConfigError(request.snapshot);
   const opener: UnsealMethod =
     config === undefined
       ? { by: 'shares', nextShare: createShareReader(terminal) }
@@ -341,11 +355,11 @@ Every node is sealed now. Unseal each with the keys of the cluster that the file
 `;
 
 /** Returns a snapshot's metadata. Throws if the file is incomplete or invalid. */
-async function inspectFile(terminal: Terminal, file: string, location: string): Promise<JsonObject> {
+async function inspectFile(terminal: Terminal, file: string, location: string): Promise<InspectedSnapshot> {
   const { inspectSnapshotStream } = await import('@lockstep/storage/snapshot-archive/inspect-snapshot');
   try {
     using progress = startProgress(terminal, 'checking', { totalBytes: (await stat(file)).size });
-    return snapshotToJson(await inspectSnapshotStream(progress.count(readFileChunks(file))));
+    return await inspectSnapshotStream(progress.count(readFileChunks(file)));
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     throw createLocalError(`${location} can't be used: ${error.message}`);
