@@ -1,5 +1,6 @@
 // `npm run uninstall:user` removes what `install:user` or `install:cli` installed. It deletes no data.
-import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fail } from './toolchain.mjs';
@@ -40,8 +41,22 @@ function requireNoUnit() {
     fail(`${unit} uses the program; first run: systemctl --user disable --now ${unit} && rm '${join(folder, unit)}'`);
 }
 
+/** A running node would fail in the same way. A system without `ps`, such as Windows, is not checked. */
+function requireNoProcess() {
+  if (!existsSync(builds)) return;
+  const { stdout } = spawnSync('ps', ['-A', '-ww', '-o', 'pid=', '-o', 'args='], { encoding: 'utf8' });
+  // The launcher gives Node.js the program's real path.
+  const prefix = ` ${realpathSync(builds)}/`;
+  const running = stdout?.split('\n').find((line) => /^\d{17}\//.test(line.split(prefix)[1] ?? ''));
+  if (running !== undefined)
+    fail(
+      `process ${Number.parseInt(running, 10)} uses the program; first stop it, for example lockstep up with Ctrl-C`,
+    );
+}
+
 if (process.argv.length > 2) fail('this command takes no arguments; it removes the program, and keeps your data');
 requireNoUnit();
+requireNoProcess();
 const removed = [...[command, `${command}.cmd`].filter(isOurs), ...listBuildPaths()];
 for (const path of removed) {
   rmSync(path, { recursive: true });

@@ -1,5 +1,6 @@
-import { type SpawnSyncReturns, spawnSync } from 'node:child_process';
-import { globSync, mkdirSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs';
+import { spawn, type SpawnSyncReturns, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, globSync, mkdirSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -13,7 +14,10 @@ function writeFile(file: string, text = ''): void {
 }
 
 function uninstall(env: NodeJS.ProcessEnv): SpawnSyncReturns<string> {
-  return spawnSync(process.execPath, [join(repositoryRoot, 'scripts/uninstall.mjs')], { env, encoding: 'utf8' });
+  return spawnSync(process.execPath, [join(repositoryRoot, 'scripts/uninstall.mjs')], {
+    env: { PATH: process.env['PATH'], ...env },
+    encoding: 'utf8',
+  });
 }
 
 test("keeps a node's folder that lies beside the builds", () => {
@@ -39,4 +43,19 @@ test('refuses to remove the program of a unit, also if the home directory is a s
     status: 1,
     stderr: expect.stringContaining('systemctl --user disable'),
   });
+});
+
+test('refuses to remove the program while it runs', async () => {
+  using home = mkdtempDisposableSync(join(tmpdir(), 'lockstep-uninstall-'));
+  const program = join(home.path, build, 'main.cjs');
+  writeFile(program, 'process.stdin.resume();');
+  const child = spawn(process.execPath, [program, 'up']);
+  await once(child, 'spawn');
+  const refused = uninstall({ HOME: home.path });
+  const isKept = existsSync(program);
+  child.stdin.end();
+  await once(child, 'close');
+  expect(refused).toMatchObject({ status: 1, stderr: expect.stringContaining(`process ${child.pid}`) });
+  expect(isKept).toBe(true);
+  expect(uninstall({ HOME: home.path })).toMatchObject({ status: 0 });
 });
