@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict';
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'vitest';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { followGuides } from './getting-started.fixture.ts';
+import { docCommandEnv } from './page-commands.ts';
+
+const firstFolder = '~/.local/share/lockstep';
+
+function readSection(page: string, title: string): string {
+  const sections = readFileSync(join(repositoryRoot, 'docs', page), 'utf8').split(/^#{2,3} /m);
+  return sections.find((text) => text.startsWith(`${title}\n`)) ?? assert.fail(`${page} has no section "${title}"`);
+}
+
+const formatBlock = (language: string, text: string): string => `\n\`\`\`${language}\n${text}\n\`\`\`\n`;
+const run = (...commands: readonly string[]): string => formatBlock('sh', commands.join('\n'));
+const stop = (terminal: string): string => `\nPress Ctrl-C in the terminal "${terminal}".\n`;
+const start = (terminal: string, command: string): string =>
+  run(`# In the terminal "${terminal}"`, command) + formatBlock('text', '…\nPress Ctrl-C to stop. …');
+const invite = (terminal: string, port: number): string =>
+  start(terminal, `lockstep up --invite | lockstep up --join --dir ~/${terminal} --port ${port}`);
+const waitForVoters = (count: number): string => run(`lockstep cluster members --voters ${count} --wait 2m`);
+
+const startAndBackUp = [
+  start('first', 'lockstep up'),
+  run('lockstep kv put secret/shop/staging KEY=first'),
+  readSection('start/backups.md', '1. Copy the seal key'),
+  readSection('start/backups.md', '2. Save a snapshot'),
+];
+
+async function follow(steps: readonly string[]): Promise<void> {
+  using bin = mkdtempDisposableSync(join(tmpdir(), 'lockstep-up-page-'));
+  const launcher = `#!/bin/sh\nexec node '${repositoryRoot}/scripts/bundle/cli.cjs' "$@"\n`;
+  writeFileSync(join(bin.path, 'lockstep'), launcher, { mode: 0o755 });
+  await followGuides(repositoryRoot, steps.join(''), `${bin.path}:${docCommandEnv.PATH}`);
+}
+
+test('up.md replaces the seal key after the loss of a node, and the cluster can still grow and be restored', async () => {
+  const editConfig = (folder: string, setting: string): string =>
+    `node -e 'const [, file] = process.argv; fs.writeFileSync(file, JSON.stringify({ ...require(file), ${setting} }))' ${folder}/node.json`;
+  const procedure = readSection('operations/up.md', 'Replace the seal key').replace(
+    /^```json\n(.*?)^```$/ms,
+    (_block, setting: string) =>
+      [
+        run('cp -p seal-2.key ~/second', editConfig(firstFolder, setting), editConfig('~/second', setting)),
+        stop('second'),
+        start('second', 'lockstep up --dir ~/second'),
+        stop('first'),
+        start('first', 'lockstep up'),
+      ].join(''),
+  );
+  const restore = (snapshot: string, key: string): string =>
+    `lockstep up --restore ~/lockstep-backup/${snapshot}.snapshot --seal-key ~/lockstep-backup/${key}.txt`;
+  const requireSecret = run('lockstep kv get --field KEY secret/shop/staging # prints: first');
+  await follow([
+    ...startAndBackUp,
+    invite('second', 8210),
+    invite('lost', 8220),
+    waitForVoters(3),
+    run('lockstep context use local'),
+    stop('lost'),
+    run('lockstep cluster remove 127.0.0.1-8220'),
+    procedure,
+    invite('third', 8230),
+    waitForVoters(3),
+    run('lockstep context use local', 'cmp seal-2.key ~/third/seal.key'),
+    ...['third', 'second', 'first'].map(stop),
+    // A node's own folder keeps both keys.
+    run('rm -r data', `${restore('new-key', 'seal-key')} # exits with 1`),
+    start('first', restore('new-key', 'seal-key-2')),
+    requireSecret,
+    run('base64 seal.key | cmp - ~/lockstep-backup/seal-key.txt'),
+    stop('first'),
+    // A new folder gets the seal's name from the snapshot, and passes it on.
+    run('cd', `rm -r ${firstFolder}`),
+    start('first', restore('new-key', 'seal-key-2')),
+    requireSecret,
+    invite('fourth', 8240),
+    run('lockstep context use local'),
+    ...['fourth', 'first'].map(stop),
+    // An earlier snapshot needs the old key, which then takes the place of the new one.
+    run(`rm -r ${firstFolder}/data`, `${restore('today', 'seal-key-2')} # exits with 1`),
+    start('first', restore('today', 'seal-key')),
+    requireSecret,
+    run(`base64 ${firstFolder}/seal.key.* | cmp - ~/lockstep-backup/seal-key-2.txt`),
+  ]);
+});
+
+test('up.md uses a copy of the seal key, and install.md exports every secret', async () => {
+  const readExport = (name: string): string =>
+    `node -p 'require(process.argv[1]).data.data.KEY' ~/lockstep-export/${name}`;
+  await follow([
+    ...startAndBackUp,
+    run('lockstep kv put secret/shop/staging KEY=mistake', 'lockstep kv put "secret/shop/staging/a b" KEY=second'),
+    readSection('operations/up.md', 'Use a copy of the seal key'),
+    readSection('operations/install.md', 'Uninstall'),
+    run(
+      `${readExport('shop/staging.json')} # prints: first`,
+      `${readExport('"shop/staging/a b.json"')} # prints: second`,
+      'find ~/lockstep-export -type f | wc -l # prints: 2',
+    ),
+  ]);
+});
