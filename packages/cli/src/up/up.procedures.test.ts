@@ -392,7 +392,8 @@ test('invites, saves and restores with a seal key that has replaced the first', 
   await (await spawnUp('moved', `--port=${port}`).ready()).kill();
   const config = JSON.parse(readFileSync(getFile('moved', 'node.json'), 'utf8'));
   const seal = [config.seal, { type: 'static', name: 'other', key_file: 'other.key' }];
-  const [oldKey, newKey] = [getFile('moved', 'seal.key'), getFile('moved', 'other.key')];
+  const oldKey = getFile('moved', 'seal.key');
+  const newKey = getFile('moved', 'other.key');
   writeFileSync(getFile('moved', 'node.json'), JSON.stringify({ ...config, seal }));
   writeFileSync(newKey, randomBytes(32), { mode: 0o600 });
   const before = await spawnUp('moved').ready();
