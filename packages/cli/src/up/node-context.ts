@@ -94,14 +94,15 @@ async function createToken(session: NodeSession, replaced: string | undefined): 
     display_name: `up-${session.node.name}`,
     meta: { node_id: String(session.node.id) },
   };
-  const { display_name, meta } = await lookUpToken(session, replaced);
-  const isUnlinked = display_name === unlinkedTokenName && !meta;
-  return await withRootToken(session, async (api) => {
-    const { auth } = await api.call('write', 'auth/token/create-orphan', fields);
-    // Programs may use its children, which an upgrade must not stop.
-    if (isUnlinked) await api.call('write', 'auth/token/revoke-orphan', { token: replaced });
-    return formatValue(auth?.['client_token']);
-  });
+  const { display_name, meta, accessor } = await lookUpToken(session, replaced);
+  const { auth } = await withRootToken(session, (api) => api.call('write', 'auth/token/create-orphan', fields));
+  // Revoking the replaced token would stop every command that `lockstep run` has started with it.
+  if (display_name === unlinkedTokenName && !meta)
+    session.terminal.printError(
+      'Your context has a new token. The earlier one stays valid for the programs that use it, such as lockstep run.\n' +
+        `After you have restarted them, revoke it and the tokens that it has created: lockstep token revoke --accessor ${formatValue(accessor)}\n`,
+    );
+  return formatValue(auth?.['client_token']);
 }
 
 /** Returns a token's properties, or none if it is invalid. */

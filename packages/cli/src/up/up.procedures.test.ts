@@ -174,16 +174,17 @@ test('replaces a revoked token at the next start, and does not repeat the setup'
   expect((await cli('ann', 'policy list')).out).not.toContain('developer');
 });
 
-test('replaces and revokes the token that 0.1.0-rc.2 saved, and spares its children', async () => {
-  const create = async (options: string) => (await cli('ann', `token create --field=token ${options}`)).out.trim();
-  const earlier = await create('--orphan --policy=admin --period=768h --display-name=up-admin');
+test('replaces the token that 0.1.0-rc.2 saved, and leaves its revocation to the user', async () => {
+  const options = '--field=token --orphan --policy=admin --period=768h --display-name=up-admin';
+  const earlier = (await cli('ann', `token create ${options}`)).out.trim();
   await cli('ann', `login ${earlier}`);
-  const child = await create('--policy=default');
   await first.kill();
   first = await spawnUp('ann').ready();
-  expect.soft((await cli('ann', 'token lookup')).out).toContain('token-up-node-1');
-  expect.soft(await cli('ann', `token lookup ${earlier}`)).toMatchObject({ code: 2 });
-  expect.soft(await cli('ann', `token lookup ${child}`)).toMatchObject({ code: 0 });
+  expect((await cli('ann', 'token lookup')).out).toContain('token-up-node-1');
+  expect(await cli('ann', `token lookup ${earlier}`)).toMatchObject({ code: 0 });
+  const [advised = ''] = /token revoke --accessor \S+/.exec(first.output()) ?? [];
+  expect(await cli('ann', advised)).toMatchObject({ code: 0 });
+  expect(await cli('ann', `token lookup ${earlier}`)).toMatchObject({ code: 2 });
 });
 
 test('grows to three nodes under its new address, which serve without the first', async () => {
