@@ -487,6 +487,22 @@ test('does not read the record of every host again for each change of an impact 
   expect((await countReads()) - withoutHosts).toBeLessThan(10 * hosts.length);
 });
 
+test('stores no enrollment logins before the upgrade is finished, because 0.1.0-rc.2 would drop them', async () => {
+  const old = await openRestoreTestNode();
+  onTestFinished(old.close);
+  const { runtime } = old.node;
+  const store = async (host: string): Promise<readonly string[] | undefined> => {
+    const queued = createHostUse(host, 'sys/mounts');
+    const caller = { ...queued.caller, enrollmentLogins: ['login'] };
+    await storeUseBatch(runtime, [{ ...queued, caller, use: { ...queued.use, lastMs: 1 } }], useLimits);
+    return (await toArray(iterateCallers(runtime, rootNamespace))).find(({ id }) => id === host)?.enrollmentLogins;
+  };
+  expect(runtime.factVersion).toBe(13);
+  expect(await store('before')).toEqual([]);
+  await old.ask({ operation: 'write', path: 'sys/cluster/upgrade' });
+  expect(await store('after')).toEqual(['login']);
+});
+
 test('records a use again after a restore', async () => {
   const old = await openRestoreTestNode();
   onTestFinished(old.close);

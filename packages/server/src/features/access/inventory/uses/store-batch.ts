@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 import { encodeTransaction } from '../../../../apply/transaction.ts';
 import { toUsesFactRecord } from '../../../../apply/inventory/engine.ts';
-import type { StoredUse, UseLimits } from '../../../../apply/inventory/facts.generated.ts';
+import type { StoredUse, UseCaller, UseLimits } from '../../../../apply/inventory/facts.generated.ts';
 import { HostRecords } from '../../../../apply/inventory/host-uses.ts';
 import {
   hostUsesFactVersion,
@@ -37,7 +37,7 @@ export async function storeUseBatch(
   if (due.length === 0) return { written: 0, refused };
   const groups = [...Map.groupBy(due, ({ caller }) => caller.id).values()];
   const callers = groups.map((items) => ({
-    caller: items[0]?.caller,
+    caller: items[0] && restrictCaller(items[0].caller, factVersion),
     tenant: items.map(getCallerTenant)[0] ?? '',
     uses: items.map((item) => toClusterTime(runtime, item)),
   }));
@@ -57,6 +57,11 @@ export async function storeUseBatch(
 /** Returns the limits with which every member of the cluster stores the uses alike. */
 export function restrictLimits(limits: UseLimits, factVersion: number): UseLimits {
   return factVersion < hostUsesFactVersion ? { ...limits, hostUnits: 0 } : limits;
+}
+
+/** Omits the field that an older member would drop when it stores the caller, which would make the states differ. */
+function restrictCaller(caller: UseCaller, factVersion: number): UseCaller {
+  return factVersion < hostUsesFactVersion ? { ...caller, enrollmentLogins: [] } : caller;
 }
 
 function classify(placed: PlacedUse | undefined): 'due' | 'known' | 'refused' {
