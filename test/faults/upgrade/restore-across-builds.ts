@@ -1,25 +1,21 @@
 import assert from 'node:assert/strict';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { builds } from './builds.ts';
+import { type Build, makeLeader, type ScenarioOptions } from './builds.ts';
 
 /** Together the secrets need several entries of an archive. */
 const secretCount = 8;
 const filler = 'x'.repeat(300_000);
 
 /** Checks that a snapshot from the middle of an upgrade can be restored by both builds, and a later one by neither. */
-export async function restoreAcrossBuilds(options: {
-  readonly directory: string;
-  readonly report: (line: string) => void;
-}): Promise<void> {
-  const { directory, report } = options;
-  await using cluster = await TestCluster.start({ directory, nodes: 2, hasKv: true });
+export async function restoreAcrossBuilds({ previous, current, directory, report }: ScenarioOptions): Promise<void> {
+  await using cluster = await TestCluster.start({ directory, nodes: 2, hasKv: true, program: previous.program });
   const [first, second] = cluster.nodes;
   assert(first !== undefined && second !== undefined);
   for (let i = 0; i < secretCount; i++) await write(cluster, `filler/${i}`, filler);
   await write(cluster, 'a', 'saved');
   const savedByOld = await save(cluster, first);
-  await restart(cluster, first, 'new');
+  await restart(cluster, first, current);
   const savedByNew = await save(cluster, first);
   for (const leader of [second, first]) {
     await makeLeader(cluster, leader);
@@ -28,25 +24,20 @@ export async function restoreAcrossBuilds(options: {
   report('a cluster of both builds restored the snapshots of both, under a leader of each');
   const refusal = await upload(cluster, await saveAtNewestVersion(), '-force');
   assert.match(await refusal.text(), /run an older version: node-2;/);
-  await restart(cluster, first, 'old');
+  await restart(cluster, first, previous);
   await restore(cluster, savedByNew);
   report('a reverted cluster restored a snapshot of the new build');
 }
 
 async function saveAtNewestVersion(): Promise<ArrayBuffer> {
-  await using cluster = await TestCluster.start({ hasKv: true, ...builds.new });
+  await using cluster = await TestCluster.start({ hasKv: true });
   return await save(cluster, cluster.first);
 }
 
-async function restart(cluster: TestCluster, node: TestNode, build: keyof typeof builds): Promise<void> {
+async function restart(cluster: TestCluster, node: TestNode, build: Build): Promise<void> {
   await node.process.stop();
-  await node.open(builds[build]);
+  await node.open(build);
   for (const member of cluster.nodes) await member.waitUntilReady();
-}
-
-async function makeLeader(cluster: TestCluster, node: TestNode): Promise<void> {
-  for (let leader = await cluster.waitForLeader(); leader !== node; leader = await cluster.waitForLeader())
-    assert.equal((await leader.call('POST', 'sys/step-down', { body: {} })).status, 204);
 }
 
 async function write(cluster: TestCluster, path: string, value: string): Promise<void> {

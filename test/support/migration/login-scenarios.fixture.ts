@@ -11,9 +11,10 @@ import { type AwsAccounts, homeAccount } from '../aws-accounts.fixture.ts';
 import { computePasscode } from '../login-mfa.fixture.ts';
 import type { MountScenario, ResponseFields, VaultApi } from './mount-scenario.fixture.ts';
 
-export async function fillAppRole(source: VaultApi): Promise<MountScenario> {
+/** @param roleName - `web` in any case. Vault stores it in lower case. */
+export async function fillAppRole(source: VaultApi, roleName = 'Web'): Promise<MountScenario> {
   await source.mount('auth/approle', 'approle');
-  const role = 'auth/approle/role/Web';
+  const role = `auth/approle/role/${roleName}`;
   await source.write(role, { token_ttl: '1h' });
   const role_id = (await source.read(`${role}/role-id`)).text('role_id');
   const generate = (api: VaultApi, fields = {}): Promise<ResponseFields> => api.write(`${role}/secret-id`, fields);

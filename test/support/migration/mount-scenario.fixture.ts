@@ -13,13 +13,21 @@ export interface MountScenario {
   readonly verify: (api: VaultApi) => Promise<void>;
 }
 
+interface VaultApiOptions {
+  /** The CA certificate that verifies `https` addresses. */
+  readonly caFile?: string;
+  readonly namespace?: string;
+}
+
 /** A client that never retries. It sends requests to its servers in turn. */
 export class VaultApi {
   requestCount = 0;
   readonly #addresses: readonly string[];
   readonly #token: string;
+  readonly #options: VaultApiOptions;
 
-  constructor(addresses: readonly string[], token: string) {
+  constructor(addresses: readonly string[], token: string, options: VaultApiOptions = {}) {
+    this.#options = options;
     this.#addresses = addresses;
     this.#token = token;
   }
@@ -31,7 +39,8 @@ export class VaultApi {
   /** Returns the response's `auth` or `data`. Rejects with the status and body of an error response. */
   async request(method: string, path: string, body?: Fields): Promise<ResponseFields> {
     const token = /\/login(?:\/|$)/.test(path) ? '' : this.#token;
-    const client = new TestClient({ http: this.getNextAddress() }, { token, withinMs: 60_000 });
+    const { namespace, ...server } = this.#options;
+    const client = new TestClient({ ...server, http: this.getNextAddress() }, { token, namespace, withinMs: 60_000 });
     const response = await client.send(method, path, body);
     return new ResponseFields(Object(response['auth'] ?? response['data']));
   }
