@@ -119,9 +119,7 @@ export async function upgradeCluster(options: ScenarioOptions): Promise<void> {
   await load.verify(load.acknowledged, 'present', cluster.nodes);
   report(`${load.acknowledged.length} writes acknowledged, 0 failed, 0 lost; 0 reloads, 0 restarts of the application`);
 
-  await first.client.write('secret/data/shop/api', { data: { key: 'second' } });
-  for (const host of hosts)
-    await waitUntil(() => host.readVariable('mail', 'API_KEY') === 'second', `${host.name} has the changed secret`);
+  await changeSecret(run);
   await users.disposeAsync();
   await restore(run, snapshot);
   await requireSame(run, [usedWhileMixed, usedAfterFinish]);
@@ -209,6 +207,16 @@ async function waitForVersionHistory({ cluster, previous, current }: Run): Promi
     assert.deepEqual(await read('keys'), [previous.name, current.name]);
     assert.partialDeepStrictEqual(await read('key_info'), { [current.name]: { previous_version: previous.name } });
   }
+}
+
+/** Shows that the upgraded agents deliver a change, and that the test would have seen a reload. */
+async function changeSecret({ cluster, hosts }: Run): Promise<void> {
+  const countReloads = (): number => hosts.flatMap(({ reloads }) => reloads).length;
+  const before = countReloads();
+  await cluster.first.client.write('secret/data/shop/api', { data: { key: 'second' } });
+  for (const host of hosts)
+    await waitUntil(() => host.readVariable('mail', 'API_KEY') === 'second', `${host.name} has the changed secret`);
+  await waitUntil(() => countReloads() >= before + hosts.length, 'the hosts reload their services');
 }
 
 /** Returns what must not change on the hosts. A changed credential would have caused a reload. */
