@@ -81,7 +81,7 @@ export async function upgradeCluster(options: ScenarioOptions): Promise<void> {
   await makeLeader(cluster, first);
   const usedAfterRevert = await createObjects('reverted', { writer: second, reader: third }, servers);
   await requireSame(run, [usedAfterRevert, usedAfterFinish]);
-  await rotateOwnSecretId(second);
+  await chainHostLogins(second);
   await assert.rejects(lockstep(run, current, 'upgrade finish'), new RegExp(`node-3 runs ${previous.name}.*update it`));
   await waitForVersionHistory(run);
   await requireUndisturbed(run, `${current.name} has created objects, as the leader of a node of ${previous.name}`);
@@ -184,19 +184,21 @@ async function requireEveryMountType(node: TestNode, { paths }: Objects): Promis
   assert.deepEqual(missing, []);
 }
 
-/** Gives a login the links for which the new build would record `enrollment_logins`, and stores its uses. */
-async function rotateOwnSecretId({ client: root }: TestNode): Promise<void> {
-  const role = 'auth/approle/role/hosts-rotating';
-  await root.write('sys/policies/acl/rotating', { policy: `path "${role}/secret-id" { capabilities = ["update"] }` });
-  await root.write(role, { role_id: 'rotating', token_policies: 'rotating' });
-  await root.write('auth/userpass/users/lee', { password: 'correct-horse', token_policies: 'rotating' });
-  let client = await root.obtainToken('auth/userpass/login/lee', { password: 'correct-horse' });
-  for (let round = 0; round < 5; round++) {
-    const secret_id = await client.write(`${role}/secret-id`, { metadata: '{"host":"a"}' }, 'data.secret_id');
-    if (round === 4) await root.write(role, { token_policies: 'rotating,shop' });
-    client = await root.obtainToken('auth/approle/login', { role_id: 'rotating', secret_id });
+/**
+ * Lets each host issue the next one's secret ID. The last login then has the links of a host that has enrolled itself,
+ * for which the new build could record `enrollment_logins`.
+ */
+async function chainHostLogins({ client: root }: TestNode): Promise<void> {
+  const role = 'auth/approle/role/hosts-chained';
+  await root.write('sys/policies/acl/chained', { policy: `path "${role}/secret-id" { capabilities = ["update"] }` });
+  await root.write(role, { role_id: 'chained', token_policies: 'chained', alias_from_metadata: 'host' });
+  let client = root;
+  for (const host of ['a', 'b', 'c', 'd']) {
+    const secret_id = await client.write(`${role}/secret-id`, { metadata: JSON.stringify({ host }) }, 'data.secret_id');
+    client = await root.obtainToken('auth/approle/login', { role_id: 'chained', secret_id });
   }
-  await client.read('secret/data/shop/api');
+  await client.read('auth/token/lookup-self');
+  // A report makes the nodes store their uses.
   await root.read('sys/access/unused');
 }
 
