@@ -139,6 +139,22 @@ describe('on a host', () => {
     );
   });
 
+  test('a unit follows a definition that gains its first relay, and then loses it', async () => {
+    const define = (env: object) =>
+      site.node.client.write('sys/services/shop-late', { owner: 'shop', runs_on: { hosts: 'web' }, env });
+    const readLastStart = async (): Promise<string | undefined> =>
+      (await site.runOnHost('cat /var/log/journal')).match(/(?<=^late: ).*/gm)?.at(-1);
+    const API = 'secret/shop/orders';
+    await define({ API });
+    await site.runOnHost(`echo 'echo "late: \${DATABASE_URL-none}"; exec sleep 600' > /opt/late
+      lockstep agent add-service shop-late -- sh /opt/late`);
+    expect(await readLastStart()).toBe('none');
+    await define({ API, DATABASE_URL: { relay: 'database/creds/shop' } });
+    await expect.poll(readLastStart, { interval: 500 }).toMatch(/^postgresql:/);
+    await define({ API });
+    await expect.poll(readLastStart, { interval: 500 }).toBe('none');
+  });
+
   test('add-service refuses a program that soon exits or fails its check, and gives its user a home', async () => {
     const add = (args: string) => site.runOnHost(`lockstep agent add-service shop-orders ${args}`);
     await expect(add('-- sleep 6')).rejects.toThrow(/exited after|not ready/);

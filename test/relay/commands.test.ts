@@ -9,7 +9,6 @@ import type { SecretsCluster } from '../integration/agent/secrets-cluster.fixtur
 import {
   declareService,
   isReady,
-  runAgentCommand,
   runLockstep,
   startHost,
   startServiceCluster,
@@ -229,9 +228,6 @@ test('on a host, the relay outlives the tokens, is audited as the service on tha
   await waitForService(machine, 'hosted', isReady);
   expect(machine.read('run/hosted/env')).not.toContain('DATABASE_URL');
   expect(await cluster.listLeases(path)).toEqual([]);
-  expect((await runAgentCommand(machine, 'add-service --dry-run hosted -- /bin/true')).out).toContain(
-    'ExecStart=/opt/lockstep/bin/lockstep run --service hosted --only-relays -- /bin/true\nKillMode=mixed\n',
-  );
 
   const options = ['--service', 'hosted', '--only-relays', '--agent-config', machine.configFile];
   await using program = startProgram([...lockstep, 'run', ...options, '--', ...printUrl], {});

@@ -36,7 +36,9 @@ test('systemd accepts the unit, and reads each argument and variable as it was g
   expect(verify('debug').stdout.match(/(?<=\t)(Environment|User|Command Line): .*/g)).toEqual([
     'Environment: A=%n "$b" \\',
     'User: orders',
-    String.raw`Command Line: /bin/echo "a b" "" ";" %n "\"'" "a\\" "\nUser=root" --format "\$\$HOME"`,
+    String.raw`Command Line: /bin/sh -c "test -e \"/run/lockstep/orders/relays\" && ` +
+      String.raw`exec /opt/lockstep/bin/lockstep run --service orders --only-relays -- \"\$\$@\"; exec \"\$\$@\"" ` +
+      String.raw`orders /bin/echo "a b" "" ";" %n "\"'" "a\\" "\nUser=root" --format "\$\$HOME"`,
   ]);
 });
 
@@ -46,6 +48,7 @@ test.each([
   ['a -- +/bin/true', 'a name or an absolute path'],
   ['a -- bin/true', 'a name or an absolute path'],
   ['a --env B -- true', 'NAME=VALUE'],
+  ['a --metrics-address $(id):1 -- true', 'a host and a port'],
   ['web -- true', 'must have no user, group'],
 ])('refuses "%s"', async (line, message) => {
   expect(await printUnit(line.split(' '))).toMatchObject({ code: 1, err: expect.stringContaining(message) });

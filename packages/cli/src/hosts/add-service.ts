@@ -5,7 +5,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { findServiceAccount } from '@lockstep/agent/config/accounts';
 import { readAgentConfig } from '@lockstep/agent/config/agent-config';
 import { readAgentStatus, reportRestart } from '@lockstep/agent/daemon/read-status';
-import { relaysFileName } from '@lockstep/service/delivery/parse-relay';
 import { createLocalError } from '../failure.ts';
 import { formatPrintable } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
@@ -37,11 +36,8 @@ export async function addService(
   [name = '', ...command]: readonly string[],
 ): Promise<void> {
   const { directory } = readAgentConfig(options.config);
-  const formatUnit = (): string => {
-    const relayOptions = listRelayOptions(join(directory, name), options);
-    return formatServiceUnit({ name, directory, command, variables: options.env ?? [], relayOptions });
-  };
-  const text = formatUnit();
+  const { env: variables = [], metricsAddress } = options;
+  const text = formatServiceUnit({ name, directory, command, variables, metricsAddress });
   const config = planServiceEntry(options.config, name, options.health);
   if (options.dryRun === true) return terminal.print(text);
   if (process.geteuid?.() !== 0 || resolve(options.config) !== unitConfigFile)
@@ -65,25 +61,13 @@ export async function addService(
   runProgram(['systemctl', 'daemon-reload']);
   runProgram(['systemctl', 'reload', 'lockstep-agent'], 'Start lockstep-agent, and run this command again.');
   const hint = `To find the cause, run lockstep agent status ${name} and journalctl -u ${name}.`;
-  // Only the delivered files show whether the service has relays.
   runProgram(['systemctl', 'start', `lockstep-agent-wait@${name}.service`], hint);
-  const finalText = formatUnit();
-  if (finalText !== text) {
-    replaceFiles([{ path: join(unitFolder, unit), text: finalText, mode: 0o644 }]);
-    runProgram(['systemctl', 'daemon-reload']);
-  }
   if (existing !== undefined) runProgram(['systemctl', 'try-restart', unit], hint);
   runProgram(['systemctl', 'enable', '--now', unit], hint);
   terminal.print('Waiting for the health check.\n');
   const problem = await findStartProblem(directory, name);
   if (problem !== undefined) throw createLocalError(`${name} ${problem}`, hint);
   terminal.print(`Success! Started ${name}, and it is healthy.\n`);
-}
-
-/** Returns the options for the relays of a service, or undefined if the agent has delivered none. */
-function listRelayOptions(directory: string, { metricsAddress }: AddServiceOptions): readonly string[] | undefined {
-  if (metricsAddress !== undefined) return ['--metrics-address', metricsAddress];
-  return existsSync(join(directory, relaysFileName)) ? [] : undefined;
 }
 
 /** Waits for the agent's result, because the health command must pass as the agent runs it. */

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { relaysFileName } from '@lockstep/service/delivery/parse-relay';
 import { createLocalError } from '../failure.ts';
 
 export interface ServiceUnit {
@@ -9,8 +10,8 @@ export interface ServiceUnit {
   readonly command: readonly string[];
   /** Variables as `NAME=VALUE`. */
   readonly variables: readonly string[];
-  /** Set if the service has relays. `lockstep run` then starts the command, and gets these further options. */
-  readonly relayOptions?: readonly string[] | undefined;
+  /** The host and port at which the service's relays serve their metrics. */
+  readonly metricsAddress?: string | undefined;
 }
 
 /** The path that the agent's own units use. */
@@ -27,10 +28,12 @@ export const getStateDirectory = (name: string): string => `lockstep-services/${
 
 /**
  * Returns a systemd unit that starts the command with the service's variables, once the agent has delivered them.
+ * The unit does not depend on the service's definition: at each start, the file `relays` shows whether the command
+ * needs `lockstep run`. Without relays, the command replaces the shell, and so starts without a token or the cluster.
  *
  * @throws {CliError} If systemd would misread a value.
  */
-export function formatServiceUnit({ name, directory, command, variables, relayOptions }: ServiceUnit): string {
+export function formatServiceUnit({ name, directory, command, variables, metricsAddress }: ServiceUnit): string {
   // systemd takes a number for a user ID, and allows 31 characters in a portable user name.
   if (!/^[a-z]([a-z\d-]{0,29}[a-z\d])?$/.test(name))
     throw createLocalError(
@@ -41,13 +44,15 @@ export function formatServiceUnit({ name, directory, command, variables, relayOp
     throw createLocalError('the program must be a name or an absolute path, without quotes, backslashes or $');
   if (variables.some((variable) => !/^[A-Za-z_]\w*=/.test(variable)))
     throw createLocalError('--env must be NAME=VALUE');
-  // EnvironmentFile takes a pattern, and has no quoting.
-  if (/[*?[\\\p{Cc}]/u.test(directory))
+  // EnvironmentFile takes a pattern, and has no quoting. The directory and the address also appear in the script.
+  if (/[*?[\\"'`$%\p{Cc}]/u.test(directory))
     throw createLocalError("systemd cannot read a file in the agent's directory; rename it");
+  if (metricsAddress !== undefined && !/^([\w.-]+|\[[\da-fA-F:.]+\]):\d+$/.test(metricsAddress))
+    throw createLocalError('--metrics-address must be a host and a port, such as 127.0.0.1:9187');
   const environment = variables.length === 0 ? '' : `Environment=${variables.map(quoteWord).join(' ')}\n`;
-  const run = [lockstepProgram, 'run', '--service', name, '--only-relays', ...(relayOptions ?? []), '--', ...command];
-  // `run` passes SIGTERM on to the program, which would otherwise get it twice.
-  const start = relayOptions === undefined ? formatUnitCommand(command) : `${formatUnitCommand(run)}\nKillMode=mixed`;
+  const metricsOption = metricsAddress === undefined ? '' : ` --metrics-address "${metricsAddress}"`;
+  const run = `${lockstepProgram} run --service ${name} --only-relays${metricsOption}`;
+  const script = `test -e "${join(directory, name, relaysFileName)}" && exec ${run} -- "$$@"; exec "$$@"`;
   return `${unitHeader}[Unit]
 Description=${name}
 Wants=lockstep-agent-wait@${name}.service
@@ -59,8 +64,11 @@ Type=exec
 User=${name}
 StateDirectory=${getStateDirectory(name)}
 StateDirectoryMode=0700
-${environment}EnvironmentFile=${join(directory, name, 'env').replaceAll('%', '%%')}
-ExecStart=${start}
+${environment}EnvironmentFile=${join(directory, name, 'env')}
+ExecStart=/bin/sh -c '${script}' ${name} ${formatUnitCommand(command)}
+SyslogIdentifier=${name}
+# lockstep run passes SIGTERM on to the program, which would otherwise get it twice.
+KillMode=mixed
 Restart=on-failure
 RestartSec=5
 NoNewPrivileges=yes
