@@ -32,6 +32,7 @@ export interface AuditQuery {
   readonly role?: string | undefined;
   readonly user?: string | undefined;
   readonly spiffeId?: string | undefined;
+  /** The name of a host, or of the entity that minted the client's SVID. */
   readonly host?: string | undefined;
   readonly outcome?: string | undefined;
   /** An IP address or a CIDR block. */
@@ -159,7 +160,7 @@ function redact(action: AuditedAction): AuditedAction {
   return { ...action, ...Object.fromEntries(fields), accessor: '' };
 }
 
-const exactFilters = ['entity', 'displayName', 'role', 'user', 'spiffeId', 'host', 'outcome', 'requestId'] as const;
+const exactFilters = ['entity', 'displayName', 'role', 'user', 'spiffeId', 'outcome', 'requestId'] as const;
 
 type ActionFilter = (action: AuditedAction, kvMount: string | undefined) => boolean;
 
@@ -173,8 +174,10 @@ function createFilter(query: AuditQuery): ActionFilter {
   const names = (query.namespace ?? '').split('/').filter((name) => name !== '');
   const namespace = names.map((name) => `${name}/`).join('');
   const matchesPath = query.path === undefined ? undefined : createPathFilter(query.path, namespace);
+  const hostNames = query.host === undefined ? undefined : listHostNames(query.host);
   return (action, kvMount) => {
     if (exact.some((name) => action[name] !== query[name])) return false;
+    if (hostNames?.some((name) => name === action.host) === false) return false;
     if (operation !== undefined && !operations.includes(action.operation)) return false;
     if (!(action.namespace ?? 'root/').startsWith(namespace)) return false;
     if (matchesPath?.(action, kvMount) === false) return false;
@@ -182,6 +185,11 @@ function createFilter(query: AuditQuery): ActionFilter {
     const atMs = Date.parse(action.time);
     return atMs >= sinceMs && atMs < untilMs;
   };
+}
+
+/** A delivery records the name of its host. A service's own requests record that of the host's entity, `host-NAME`. */
+function listHostNames(name: string): readonly string[] {
+  return [name, `host-${name}`, name.replace(/^host-/, '')];
 }
 
 /** The segment that KV version 2 has between the mount and a secret's name. */

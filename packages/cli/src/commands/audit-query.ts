@@ -57,7 +57,7 @@ export function buildAuditQueryCommand(connect: SessionFactory, terminal: Termin
     .option('--role <name>', 'the role of the token or the login')
     .option('--user <name>', 'the user of the token or the login')
     .option('--spiffe-id <id>', 'the SPIFFE ID with which the client logged in')
-    .option('--host <name>', "the entity that minted the client's SVID")
+    .option('--host <name>', "the host on which a service ran, or the entity that minted the client's SVID")
     .option('--outcome <name>', 'succeeded, refused or unknown')
     .option('--remote-address <address>', "the client's IP address, or a CIDR block")
     .option('--request-id <id>', "the request's id, as in its response")

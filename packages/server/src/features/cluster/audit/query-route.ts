@@ -38,7 +38,9 @@ const fields = {
   role: textField({ description: 'Role of the token or the login' }),
   user: textField({ description: 'User of the token or the login' }),
   spiffe_id: textField({ description: 'SPIFFE ID with which the client logged in' }),
-  host: textField({ description: "Name of the entity that minted the client's SVID" }),
+  host: textField({
+    description: "Name of the host on which a service ran, or of the entity that minted the client's SVID",
+  }),
   outcome: textField({ description: 'Outcome of the request', oneOf: auditOutcomes }),
   remote_address: textField({ description: "The client's IP address, or a CIDR block", max: 64 }),
   request_id: textField({ description: 'ID of the request, as in its response', max: 64 }),
