@@ -73,9 +73,10 @@ function withWrapTtl(context: RequestContext, seconds: number | undefined): Requ
   return { ...context, request: { ...context.request, wrapTtl } };
 }
 
-/** Describes a successful login for its audit line. Returns undefined for any other request. */
+/** Describes a successful login or enrollment for its audit line. Returns undefined for any other request. */
 function describeLogin(runtime: Runtime, { admitted, inFlight }: Attempt, { auth }: Reply): AuditedLogin | undefined {
-  if (!isLoginRoute(admitted)) return undefined;
+  const isEnrollment = admitted.route.isPublic && inFlight.login.user !== undefined;
+  if (!isLoginRoute(admitted) && !isEnrollment) return undefined;
   if (auth?.metadata['spiffe_id'] === undefined) return { ...inFlight.login, auth };
   const token = findAnyToken(runtime, Secret.fromText(auth.clientToken), admitted.call.now);
   return { ...inFlight.login, auth, workload: token && findAuditedWorkload(runtime, token) };

@@ -40,10 +40,11 @@ export async function enrollMachine(
     );
   const machine = await verifyMachine(runtime, call, rule, login);
   const { name, id: machineId, caller } = machine;
+  call.noteLogin({ role: rule.role, user: name });
   requireUnbarred(runtime, call, { group, name });
   const before = readHost(call.state, name);
   if (before !== undefined) requireReplaceable(runtime, call, before, { ...machine, group });
-  const expects = before === undefined ? [requireRoom(call, rule)] : [];
+  const expects = before === undefined ? [requireRoom(call, rule, name)] : [];
   const nextEnrollmentMs = chargeEnrollment(call, name, before);
 
   const host = { group, name, requests: openGroup({ ...call, caller }, group) };
@@ -91,11 +92,11 @@ function requireReplaceable(
 }
 
 /** Returns the precondition that keeps concurrent enrollments within the rule's limit. */
-function requireRoom(call: Call, { group, hostsMax }: EnrollmentRule): Expectation {
+function requireRoom(call: Call, { group, hostsMax }: EnrollmentRule, name: string): Expectation {
   if (countGroupHosts(ignoreConflicts(call.state, 'the bound is a stated expectation'), group) >= hostsMax)
     throw new LockstepError(
       'failed-precondition',
-      `host group "${group}" has its max_hosts of ${hostsMax}; ` +
+      `host group "${group}" has its max_hosts of ${hostsMax}, so host "${name}" cannot enroll; ` +
         `an administrator can raise that, or shorten remove_after, in ${getEnrollmentRulePath(group)}`,
     );
   return { kind: 'below', key: groupHostCountKey(group), limit: hostsMax };
