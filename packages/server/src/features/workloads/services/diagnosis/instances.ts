@@ -52,7 +52,7 @@ async function readHosts(
   if (known !== undefined) return known;
   const hosts: EnrolledHost[] = [];
   for await (const host of scanGroupHosts(runtime, call, group)) {
-    // All reports can take 100 MB, which each concurrent request would hold.
+    // All reports can take 200 MB, which each concurrent request would hold.
     const services = host.services.filter(({ name }) => scan !== undefined || name === service.name);
     if (hosts.push({ ...host, services }) > scannedHostsMax) break;
   }
