@@ -24,6 +24,15 @@ test('a stopped agent still fails the check after the definition has changed', (
   expect(checkAgents(context, [host])).toMatchObject([{ result: 'failed' }]);
 });
 
+test('a stopped agent on an autoscaled host is only a warning while another host runs the service', () => {
+  const scaled: GroupHost = { ...host, self_enrolled: true };
+  const running = { ...scaled, name: 'web-2', report: { name: 'orders', version: 2, ready: true, error: '' } };
+  expect(checkAgents(context, [scaled, running])).toMatchObject([{ result: 'warning' }]);
+  for (const other of [scaled, { ...running, group: 'jobs' }, { ...running, state: 'silent' as const }])
+    expect(checkAgents(context, [scaled, other])).toMatchObject([{ result: 'failed' }]);
+  expect(checkAgents(context, [host, running])).toMatchObject([{ result: 'failed' }]);
+});
+
 test.each<Partial<GroupHost>>([{ state: 'silent' }, { state: 'revoked' }, { state: 'enrolled' }])(
   'advises a removal by hand only for an invited host with %o',
   async (change) => {

@@ -107,8 +107,10 @@ function nameHosts(hosts: readonly GroupHost[]): string {
 
 /** Returns a step for each distinct problem that a working host's agent reports, with the failures first. */
 export function checkAgents(context: ServiceContext, hosts: readonly GroupHost[]): readonly ServiceCheckStep[] {
+  const running = hosts.filter(({ state, report }) => state === 'enrolled' && report?.ready === true);
+  const runningGroups = new Set(running.map(({ group }) => group));
   const problems = hosts.flatMap((host) => {
-    const finding = host.state === 'enrolled' ? diagnoseAgent(context, host) : undefined;
+    const finding = host.state === 'enrolled' ? diagnoseAgent(context, host, runningGroups) : undefined;
     return finding === undefined ? [] : { host, finding };
   });
   const steps = [...Map.groupBy(problems, ({ finding }) => finding.message + finding.next_step).values()]
@@ -127,11 +129,19 @@ export function checkAgents(context: ServiceContext, hosts: readonly GroupHost[]
   return [...steps.slice(0, namedHostsMax), { kind: 'place', subject: 'other hosts', ...rest }];
 }
 
-function diagnoseAgent({ service: { version, updatedMs } }: ServiceContext, host: GroupHost): Finding | undefined {
+/** @param runningGroups - The groups in which the service is ready on some host. */
+function diagnoseAgent(
+  { service: { version, updatedMs } }: ServiceContext,
+  host: GroupHost,
+  runningGroups: ReadonlySet<string>,
+): Finding | undefined {
   const { group, report, contactMs, hasEarlierSecret } = host;
   if (report === undefined) return undefined;
-  if (report.error === agentStoppedError)
-    return fail(agentStoppedError, `start the agent; ${adviseOnGoneHosts(group, [host])}`);
+  if (report.error === agentStoppedError) {
+    // Each scale-in stops an agent.
+    const conclude = isSelfEnrolled(host) && runningGroups.has(group) ? warn : fail;
+    return conclude(agentStoppedError, `start the agent; ${adviseOnGoneHosts(group, [host])}`);
+  }
   const nextStep = 'a running agent retries by itself; if this remains, run lockstep agent status on the host';
   // An error that was reported after the change counts, because it may be why the agent lacks the new version.
   if (report.version < version && contactMs <= updatedMs)
