@@ -38,12 +38,21 @@ async function startAgent(host: TestClient) {
   let revision = await ask({ revision: '' });
   const sendReport = () => report(host, [{ name: 'orders', revision }]);
   await sendReport();
+  const takeSlot = () => ask({ revision });
   const runTrial = async (result: 'passed' | 'failed'): Promise<void> => {
-    const trial = await ask({ revision });
+    const trial = await takeSlot();
     revision = await ask({ revision: result === 'passed' ? trial : revision, trial, result });
     await sendReport();
   };
-  return { sendReport, runTrial };
+  return { sendReport, takeSlot, runTrial };
+}
+
+const addAgent = async (name: string) => startAgent(await addHost(name));
+const readStartingVersions = () => root.read(rolloutPath, 'data.starting.secrets');
+
+async function waitUntilSilent(name: string, ms: number): Promise<void> {
+  node.advance(ms);
+  await expect.poll(() => root.read(`sys/hosts?name=${name}`, 'data.hosts.0.state')).toBe('silent');
 }
 
 test('a rollout skips a silent host that has enrolled itself, unless an outage may be the cause', async () => {
@@ -74,6 +83,33 @@ test('a rollout skips a silent host that has enrolled itself, unless an outage m
   expect(await root.read(rolloutPath)).toMatchObject({ state: 'in-progress', waiting: ['gone'] });
 });
 
+test.each([
+  { isInvited: false, passed: 2, state: 'complete' },
+  { isInvited: false, passed: 1, state: 'halted' },
+  { isInvited: true, passed: 2, state: 'halted' },
+])('a machine disappears during its trial: %o', async ({ isInvited, passed, state }) => {
+  const gone = await startAgent(await (isInvited ? enrollHost(root, 'gone', []) : addHost('gone')));
+  const others = await Promise.all(['a', 'b'].slice(0, passed).map(addAgent));
+  await writeSecret('two');
+  for (const agent of others) await agent.runTrial('passed');
+  await gone.takeSlot();
+  await waitUntilSilent('gone', 301_000);
+  for (const agent of others) await agent.sendReport();
+  expect(await root.read(rolloutPath, 'data.state')).toBe(state);
+  expect((await print('service rollout orders')).match(/: +gone/g)).toHaveLength(1);
+});
+
+test('machines that have gone do not make a halt undo a change that most running hosts have', async () => {
+  const [a, b, c] = await Promise.all([addAgent('a'), addAgent('b'), addAgent('c')]);
+  await Promise.all(['gone-1', 'gone-2'].map(addAgent));
+  await waitUntilSilent('gone-1', 200_000);
+  for (const agent of [a, b, c]) await agent.sendReport();
+  await writeSecret('two');
+  for (const agent of [a, b]) await agent.runTrial('passed');
+  await c.runTrial('failed');
+  expect(await readStartingVersions()).toEqual({ 'secret/shop/api': 2 });
+});
+
 test('a halted rollout does not list its failed host as updating', async () => {
   const agent = await startAgent(await addHost('first'));
   await writeSecret('two');
@@ -81,6 +117,7 @@ test('a halted rollout does not list its failed host as updating', async () => {
   const out = await print('service rollout orders');
   expect(out).toMatch(/Failed: +first/);
   expect(out).not.toContain('Updating');
+  expect(out).toContain('A host that starts now gets the earlier values.');
 });
 
 test('doctor warns of a nearly full group and a host that enrolls often, and the audit log has the refusals', async () => {
@@ -96,7 +133,9 @@ test('doctor warns of a nearly full group and a host that enrolls often, and the
   const file = join(createTemporaryFolder('lockstep-audit-').path, 'audit.log');
   writeFileSync(file, node.audited);
   const refused = await print(`audit query --path sys/hosts/groups/+/enroll --outcome refused ${file}`);
-  expect(refused.match(/groups\/web\/enroll/g)).toHaveLength(1);
+  expect(refused.match(/groups\/web\/enroll .*/g)).toEqual([expect.stringContaining('host "e"')]);
+  const twins = await print(`audit query --path sys/hosts/groups/+/enroll --user twin ${file}`);
+  expect(twins.match(/user=twin role=web .* succeeded/g)).toHaveLength(6);
 });
 
 test('a dry run of a removal mentions the bar, and host allow names a command that exists', async () => {

@@ -2,11 +2,15 @@
 // A removal by hand keeps it out until it is allowed, even across a restore. A new enrollment ends the earlier one.
 // A contained machine can neither log in nor enroll, and the status lists its host's uses, even after the removal.
 // A silent host is removed, but not within ten minutes of a gap in time or a restore.
+// A machine that disappears during its trial halts a rollout only if too few hosts have passed.
+import type { JsonObject } from '@lockstep/contract/json';
 import type { HostCredentials, HostList } from '@lockstep/reports/service-reports';
+import type { RolloutAssignment } from '@lockstep/reports/rollout-reports';
+import type { RolloutStatus } from '@lockstep/reports/rollout-status';
 import { Suspect } from '../suspect.ts';
 import { restoreAfter } from '../faults/rollbacks.ts';
 import { createJwtIssuer } from '../jwt.ts';
-import { enableServiceMounts, removeHosts } from '../service-client.ts';
+import { allowTeam, enableServiceMounts, removeHosts } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
 import { allow, anonymous, dayMs, expectSuccess, minuteMs, requireOk } from '../world.ts';
 
@@ -26,6 +30,8 @@ export const workload: Workload = {
       await write(`auth/machines/role/${group}`, { ...issuer.role, bound_claims: { group } });
     await writeRule('scaled', { max_hosts: hostsMax });
     await writeRule('scripted', {});
+    await write('sys/policies/acl/scale', allowTeam('scale-kv/*'));
+    await write('identity/group/name/scale', { policies: ['scale'] });
 
     const tryEnroll = (group: string, name: string, signedGroup = group) => {
       const login = { jwt: issuer.sign(name, { group: signedGroup }), role: signedGroup };
@@ -86,6 +92,29 @@ export const workload: Workload = {
           await suspect.checkStatus();
           await write('sys/containment/release', { principal: name });
           if ((await tryEnroll('scripted', name)).ok) fail('enrollment/returned-after-release', name);
+          await world.remove(path);
+        },
+        scaleInDuringTrial: async (random, id) => {
+          const path = `sys/services/scale-${id}`;
+          const definition = { owner: 'scale', runs_on: { hosts: 'scripted' } };
+          await write(path, definition);
+          const passedCount = random.below(3);
+          const hosts = [];
+          for (let index = 0; index <= passedCount; index++) {
+            const token = requireOk(await (await enroll('scripted', `trial${id}-${index}`))()).auth.client_token;
+            await write('sys/hosts/self', { agent_version: '1' }, { token });
+            const ask = async (body: JsonObject) =>
+              (await write<RolloutAssignment>(`${path}/rollout`, body, { token })).data.id;
+            hosts.push({ ask, revision: await ask({}) });
+          }
+          await write(path, { ...definition, replace_credentials: true });
+          for (const [index, { ask, revision }] of hosts.entries()) {
+            const trial = await ask({ revision });
+            if (index < passedCount) await ask({ revision: trial, trial, result: 'passed' });
+          }
+          await settle(6 * minuteMs);
+          const { state } = (await read<RolloutStatus>(`${path}/rollout`)).data;
+          if ((state === 'halted') !== passedCount < 2) fail('enrollment/scale-in', `${state} after ${passedCount}`);
           await world.remove(path);
         },
         silenceMachine: async (random, id) => {

@@ -14,19 +14,23 @@ export function formatRollout(
   rollout: RolloutStatus,
   hostDetails = `lockstep service status ${name}`,
 ): string {
-  const { state, halt, skipped = [] } = rollout;
+  const { state, halt } = rollout;
   if (state === 'none')
     return formatLines([
       `${name} has no rollout, because no agent delivers it with a reload command. Its changes get no trial.`,
       "To try each change, add reload and health to the service in its hosts' agent.yaml, and reload the agents.",
       'See docs/services/change-a-secret.md. For pods and lockstep run, use lockstep access outdated --wait instead.',
     ]);
+  const omitFailed = (hosts: readonly string[] = []): readonly string[] => hosts.filter((host) => host !== halt?.host);
+  const skipped = omitFailed(rollout.skipped);
   const changes = listRolloutChanges(rollout);
   const undo = changes.map(
     ({ path, from }) => `lockstep ${path === undefined ? 'service' : 'kv'} rollback --version=${from} ${path ?? name}`,
   );
   const remedies = [
+    changes.length === 0 ? '' : 'A host that starts now gets the earlier values.',
     `Correct the change, or roll it back: ${undo.join('; ') || 'see lockstep kv rollback and lockstep service rollback'}`,
+    'If the host was at fault, write the same value again. That starts a new rollout.',
     `To deliver it to all hosts at once: lockstep service rollout --now ${name}`,
   ];
   return formatLines([
@@ -34,16 +38,15 @@ export function formatRollout(
     halt === null ? '' : `Failed:   ${halt.host}: ${halt.reason}`,
     ...changes.map((change) => `Change:   ${describeRolloutChange(change)}`),
     formatHosts('Updated: ', rollout.updated),
-    formatHosts(
-      'Updating:',
-      rollout.updating.filter((host) => host !== halt?.host),
-    ),
-    formatHosts('Waiting: ', rollout.waiting),
+    formatHosts('Updating:', omitFailed(rollout.updating)),
+    formatHosts('Waiting: ', omitFailed(rollout.waiting)),
     formatHosts('Skipped: ', skipped),
     skipped.length === 0
       ? ''
       : `The rollout does not wait for ${formatCount(skipped.length, 'silent host')}. A skipped host that still runs has the earlier values until it reports again.`,
-    rollout.has_all_hosts ? '' : 'Not all hosts were read, so others may be waiting.',
+    rollout.has_all_hosts
+      ? ''
+      : 'Not all hosts were read, so others may be waiting. See the limits in docs/delivery/fleet.md',
     halt === null && rollout.updating.length === 0 && rollout.waiting.length > 0
       ? `If a host keeps waiting for over a minute, its agent may be down or unable to read a secret. See ${hostDetails}`
       : '',

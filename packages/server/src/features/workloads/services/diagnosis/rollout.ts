@@ -15,6 +15,11 @@ export function listParticipants(hosts: readonly GroupHost[]): readonly GroupHos
   return hosts.filter(({ state, report }) => report?.revision !== undefined && ['enrolled', 'silent'].includes(state));
 }
 
+/** An autoscaler has probably ended a silent machine, unless an outage explains the silence. */
+export function isLikelyGone({ features }: Pick<ServiceContext['runtime'], 'features'>, host: GroupHost): boolean {
+  return host.state === 'silent' && host.self_enrolled === true && !features.areHostsReconnecting();
+}
+
 export function formatRollout(
   { runtime }: ServiceContext,
   rollout: Rollout,
@@ -25,10 +30,9 @@ export function formatRollout(
   const { updated = [], outdated = [] } = Object.groupBy(others, ({ report, hasEarlierSecret }) =>
     report?.revision === newest.id && !hasEarlierSecret ? 'updated' : 'outdated',
   );
-  // An autoscaler has probably ended a silent machine, unless an outage explains the silence.
-  const canSkip = updated.some(({ state }) => state === 'enrolled') && !runtime.features.areHostsReconnecting();
+  const canSkip = updated.some(({ state }) => state === 'enrolled');
   const { skipped = [], waiting = [] } = Object.groupBy(outdated, (host) =>
-    canSkip && host.state === 'silent' && host.self_enrolled === true ? 'skipped' : 'waiting',
+    canSkip && isLikelyGone(runtime, host) ? 'skipped' : 'waiting',
   );
   const halt = newest.haltedHost === '' ? null : { host: newest.haltedHost, reason: newest.haltReason };
   const isOpen = !newest.isGood || updating.length + waiting.length > 0;

@@ -59,11 +59,14 @@ export class Rollout {
     this.#stored = { revisions: this.#revisions, progress: this.#progress };
     for (const { host, takenMs } of this.#progress.slots) {
       if (context.nowMs - takenMs < slotTimeoutMs) continue;
-      if (this.#isEnrolled(host)) this.#halt(host, `it sent no result within ${slotTimeoutMs / 60_000} minutes`);
+      const stored = this.#findEnrolled(host);
+      if (stored !== undefined && !this.#isLikelyScaledIn(stored))
+        this.#halt(host, `it sent no result within ${slotTimeoutMs / 60_000} minutes`);
       this.#release(host);
     }
     // The test reads several records, so it stops at the first host that is still at work.
-    if (!this.updating.some((host) => this.#isEnrolled(host))) this.#progress = { ...this.#progress, slots: [] };
+    if (this.updating.every((host) => this.#findEnrolled(host) === undefined))
+      this.#progress = { ...this.#progress, slots: [] };
     const good = this.#revisions.findLast(({ isGood }) => isGood);
     if (good === undefined || good.deliveryJson === '' || isWithdrawn(context, good)) this.#replaceGood(good);
   }
@@ -245,11 +248,19 @@ export class Rollout {
     this.#progress = rolloutProgressCodec.initial;
   }
 
-  #isEnrolled(name: string): boolean {
+  /**
+   * Reports whether an autoscaler, and not the revision, is the likely reason that a host has sent no result. A
+   * revision that stops machines leaves at least as many hosts without a result as have passed.
+   */
+  #isLikelyScaledIn({ machineId, group }: StoredHost): boolean {
+    const { passedCount, slots, groups } = this.#stored.progress;
+    return machineId !== '' && passedCount > slots.length && groups.some(({ name }) => name === group);
+  }
+
+  #findEnrolled(name: string): StoredHost | undefined {
     const { runtime, scope } = this.context;
     const host = readHost(getScanState(runtime, scope.mounts.identity), name);
-    return (
-      host !== undefined && this.#groups.includes(host.group) && readHostState(runtime, scope, host) === 'enrolled'
-    );
+    if (host === undefined || !this.#groups.includes(host.group)) return undefined;
+    return readHostState(runtime, scope, host) === 'enrolled' ? host : undefined;
   }
 }
