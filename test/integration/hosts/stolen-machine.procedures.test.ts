@@ -178,8 +178,19 @@ test("a login at another mount does not hide a removed host with the login's nam
   await platform.enable(admin, 'second', ['web']);
   await logInMachine('a1', 'second');
   await removeWithoutBar('a1');
-  const outcome = await containPrincipal(admin, 'a1').then(({ replace }) => listPaths(replace).join(), String);
-  expect(outcome).toMatch(new RegExp(`several principals|${secretPath}`));
+  const error = await containPrincipal(admin, 'a1').then(() => '', String);
+  const [, choice = error] = /use one of (\S+) \(the host with that name\), login:second/.exec(error) ?? [];
+  expect(listPaths((await containPrincipal(admin, choice)).replace)).toEqual([secretPath]);
+  await expect(addHost('a1')).rejects.toThrow('contain release');
+});
+
+test('host:NAME selects a removed host before a login, also after the deletion of the rules', async () => {
+  await readSecretAsService(await addHost('a1'));
+  await platform.enable(admin, 'second', ['web']);
+  await logInMachine('a1', 'second');
+  await removeWithoutBar('a1');
+  for (const group of ['web', 'db']) await admin.send('DELETE', `sys/enrollment-rules/${group}`);
+  expect(listPaths((await containPrincipal(admin, 'host:a1')).replace)).toEqual([secretPath]);
 });
 
 test('the access report of a secret names a removed host', async () => {
