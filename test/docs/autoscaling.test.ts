@@ -92,7 +92,8 @@ test("the containment of a host does not block the login name that its IAM role'
   expect(await tryEnrollAs(aws.homeWeb)).toContain(`lockstep contain release ${id}`);
   const sts = new STSClient({ region: 'us-east-1', endpoint: aws.endpoint, credentials: aws.homeWeb });
   const login = await signAwsLogin(sts, { serverId: 'lockstep.example.com' });
-  await root.with({ token: '' }).obtainToken('auth/aws/login', { ...login, role: 'web-hosts' });
+  const auth = await root.with({ token: '' }).write('auth/aws/login', { ...login, role: 'web-hosts' }, 'auth');
+  expect(auth).toMatchObject({ policies: [], lease_duration: 60 });
   await waitForScan(root, id);
   await root.write('sys/containment/release', { principal: id });
 });
