@@ -190,6 +190,22 @@ describe('a login that awaits MFA', () => {
     await expect(validate(pending)).rejects.toThrow('log in again');
   });
 
+  test('is refused after the deletion of a SPIFFE role that its request did not name', async () => {
+    const { path, accessor } = await enableAuth('spiffe');
+    await write('sys/mounts/svids', { type: 'spiffe' });
+    await write('svids/config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' });
+    await write('svids/role/web', { template: '/web' });
+    const config = { trust_domain: 'example.org', profile: 'local', mount: 'svids', audience: 'lockstep' };
+    await write(`${path}/config`, config);
+    await write(`${path}/role/any`, { workload_id_patterns: '*' });
+    const jwt = getText(await write('svids/role/web/mintjwt', { audience: 'lockstep' }), 'data.token');
+    const validate = await enroll((await post(`${path}/login`, { jwt })).auth?.entityId);
+    await enforceMfa(accessor);
+    const pending = await post(`${path}/login`, { jwt });
+    await node.send({ operation: 'delete', path: `${path}/role/any`, token });
+    await expect(validate(pending)).rejects.toThrow('the user or role has changed');
+  });
+
   test("is not affected by another user, or by a stranger's failed login", async () => {
     const { path, logIn, validate } = await createImportedUser();
     const pending = await logIn();

@@ -144,6 +144,16 @@ describe('a polling client', () => {
     expect(await captureError(poll(callback['state']))).toContain('expired or missing OAuth state');
   });
 
+  it('does not get a login that was confirmed before its role changed', async () => {
+    await role('direct');
+    const callback = await getCallbackParams(await begin({ redirect_uri: directCallbackUri, client_nonce: 'mine' }));
+    const page = Buffer.from((await mount.request('read', 'oidc/callback', callback)).raw?.body ?? []).toString();
+    const confirmation = /name="confirmation" value="([\w-]+)"/.exec(page)?.[1];
+    await mount.request('read', 'oidc/callback', { ...callback, confirmation });
+    await mount.request('write', 'role/people', { bound_subject: 'bob', token_policies: 'admin' });
+    expect(await captureError(poll(callback['state']))).toContain('role "people" has changed; log in again');
+  });
+
   it('receives its login exactly once, after the user confirms', async () => {
     await role('direct');
     const params = { redirect_uri: directCallbackUri, client_nonce: 'mine' };
