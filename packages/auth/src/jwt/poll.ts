@@ -1,6 +1,8 @@
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
 import { createLink } from '@lockstep/contract/provenance';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
+import { roleStorageKey } from '../roles/role-name.ts';
 import { deriveLoginPrincipal } from '../token/links.ts';
 import { fetchVerifiedLogin, requireOidcFlow, createInvalidOAuthStateError } from './callback.ts';
 import { createAuthorizationPendingError } from './exchange-code.ts';
@@ -37,6 +39,9 @@ async function pollOidcLogin(
   if (wasWrittenBeforeRollback(call, confirmedOidcLoginStorageKey(flow.id))) throw createInvalidOAuthStateError();
   const found = jwtRoles.find(call.state, flow.roleName);
   if (found === undefined) throw createInvalidOAuthStateError();
+  // The claims were checked against the role as it was at the confirmation. A version is a log index.
+  if (call.state.version(roleStorageKey(found.name)) > call.state.version(confirmedOidcLoginStorageKey(flow.id)))
+    throw new LockstepError('failed-precondition', `role "${found.name}" has changed; log in again`);
   const login = jwtLoginCodec.decode(confirmedLoginCodec.decode(value).login);
   // The provider has answered before this request. The earlier time keeps a containment in force that was released
   // since.

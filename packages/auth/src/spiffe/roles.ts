@@ -12,7 +12,7 @@ import {
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { createRoleReader, type RoleReader } from '../roles/find-role.ts';
 import { listNames, paginationFields } from '../roles/list-names.ts';
-import { roleNameField, rolePrefix } from '../roles/role-name.ts';
+import { roleNameField, rolePrefix, roleStorageKey } from '../roles/role-name.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { type Role, roleCodec, type SpiffeauthFact } from './facts.generated.ts';
 import { roleChangeMarkerStorageKey } from './keys.ts';
@@ -109,6 +109,8 @@ export async function findRoleForWorkload(call: Call, workloadId: string): Promi
       if (matchesPattern(pattern, workloadId) && (best === undefined || comparePatterns(pattern, best.pattern) > 0))
         best = { role, pattern };
   });
+  // A login that waits for MFA ends when this key changes. It does not depend on the marker.
+  if (best !== undefined) call.state.version(roleStorageKey(best.role.name));
   return best?.role;
 }
 
