@@ -85,6 +85,15 @@ describe('the audit log', () => {
     expect(node.audited).not.toContain('warned-secret');
   });
 
+  it('omits them also when the response is unwrapped', async () => {
+    const warnings = ['the password wrapped-secret is weak'];
+    const body = { password: 'wrapped-secret', reply: { data: '{"a":"b"}', warnings } };
+    const { text } = await node.call('POST', 'acme/script', { body, headers: { 'X-Vault-Wrap-TTL': '60' } });
+    const unwrapped = await node.call('POST', 'sys/wrapping/unwrap', { token: JSON.parse(text).wrap_info.token });
+    expect(unwrapped.body['warnings']).toEqual(warnings);
+    expect(node.audited).not.toContain('wrapped-secret');
+  });
+
   it('omits a raw body (CVE-2025-62513, CVE-2025-62705)', async () => {
     const encoded = btoa('{"key":"raw-secret"}');
     const data = JSON.stringify({
