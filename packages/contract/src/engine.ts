@@ -95,8 +95,11 @@ export interface Reply {
   readonly refreshSeconds?: number;
   /** The HTTP entity tag of what was read (RFC 9110, section 8.8.3). Set it in a route that has `revalidate`. */
   readonly etag?: string;
-  /** What the audit line of a delivery has instead of `data`. The client does not receive it. */
-  readonly audited?: { readonly data: JsonObject; readonly deliveries: readonly AuditedDelivery[] } | undefined;
+  /** What the audit line has instead of a delivery's `data`, or of `warnings`. The client does not receive it. */
+  readonly audited?:
+    | { readonly data: JsonObject; readonly deliveries: readonly AuditedDelivery[] }
+    | { readonly warnings: readonly string[] }
+    | undefined;
 }
 
 /** The response to a login or token request, in the shape of Vault's `auth` object. */
