@@ -1,6 +1,6 @@
 // Reads /proc on Linux, and the output of ps(1) on other Unix systems. On Windows, the table is empty.
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { processListBytesMax, systemProgramTimeoutMs } from './limits.ts';
 import { getOperatingSystem, type OperatingSystem } from './operating-system.ts';
@@ -11,13 +11,14 @@ export interface ProcessIdentity {
   readonly startTime: string;
 }
 
-/** Lists the children of a process, their children and so on. */
-export function listDescendants(pid: number, system: OperatingSystem): readonly ProcessIdentity[] {
+/** Lists the children of the processes, their children and so on. The list omits `pids` themselves. */
+export function listDescendants(pids: readonly number[], system: OperatingSystem): readonly ProcessIdentity[] {
+  if (pids.length === 0) return [];
   const all = readStatuses('all', system);
-  const found = new Set([pid]);
+  const found = new Set(pids);
   // Iterating over a set also visits the elements that are added meanwhile.
   for (const parent of found) for (const status of all) if (status.parentPid === parent) found.add(status.pid);
-  return all.filter((status) => status.pid !== pid && found.has(status.pid));
+  return all.filter((status) => found.has(status.pid) && !pids.includes(status.pid));
 }
 
 /** Returns those of the processes that have not exited. */
@@ -71,9 +72,17 @@ function readOwnStatus(): ProcessStatus | undefined {
 function readStatuses(pids: readonly number[] | 'all', system: OperatingSystem): readonly ProcessStatus[] {
   if (system === 'windows' || pids.length === 0) return [];
   if (system !== 'linux') return runPs(pids === 'all' ? ['-A'] : ['-p', pids.join(',')]);
-  if (!existsSync('/proc/self')) return [];
-  const names = pids === 'all' ? readdirSync('/proc').filter((name) => /^\d+$/.test(name)) : pids.map(String);
+  const names = pids === 'all' ? listProcFolders() : pids.map(String);
   return names.flatMap((name) => readProcFile(name) ?? []);
+}
+
+/** The list is empty if /proc is missing or forbidden, or if this process cannot open another file. */
+function listProcFolders(): readonly string[] {
+  try {
+    return readdirSync('/proc').filter((name) => /^\d+$/.test(name));
+  } catch {
+    return [];
+  }
 }
 
 /** Uses only columns that macOS, the BSDs and Linux all have. The start time is last, because it contains spaces. */

@@ -24,10 +24,18 @@ export async function stopProcessTree(
   signalTree(child, 'SIGKILL', descendants, system);
 }
 
-/** Lists a child's present descendants. The list is empty on Windows, and after the child has exited. */
-export function listRunningDescendants(child: ChildProcess): readonly ProcessIdentity[] {
+/**
+ * Lists a child's present descendants. The list is empty on Windows.
+ *
+ * @param earlier - An earlier result. Those that still run stay in the list, even if they have lost their parent.
+ */
+export function listRunningDescendants(
+  child: ChildProcess,
+  earlier: readonly ProcessIdentity[],
+): readonly ProcessIdentity[] {
   const system = getOperatingSystem();
-  return isRunning(child) && system !== 'windows' ? listDescendants(child.pid, system) : [];
+  const known = selectRunning(earlier, system);
+  return [...known, ...listOtherDescendants(child, known, system)];
 }
 
 /**
@@ -66,16 +74,26 @@ function suspendTree(
   known: readonly ProcessIdentity[],
   system: OperatingSystem,
 ): readonly ProcessIdentity[] {
-  const found = new Map(known.map((one) => [one.pid, one]));
-  if (!isRunning(child)) return known;
-  child.kill('SIGSTOP');
+  const found = [...known];
+  if (isRunning(child)) child.kill('SIGSTOP');
+  signalAll(known, 'SIGSTOP');
   for (let round = 0; round < suspendRoundsMax; round++) {
-    const added = listDescendants(child.pid, system).filter(({ pid }) => !found.has(pid));
+    const added = listOtherDescendants(child, found, system);
     if (added.length === 0) break;
     signalAll(added, 'SIGSTOP');
-    for (const one of added) found.set(one.pid, one);
+    found.push(...added);
   }
-  return [...found.values()];
+  return found;
+}
+
+/** Lists the descendants of a child and of the `known` processes, without the latter. */
+function listOtherDescendants(
+  child: ChildProcess,
+  known: readonly ProcessIdentity[],
+  system: OperatingSystem,
+): readonly ProcessIdentity[] {
+  const pids = known.map(({ pid }) => pid);
+  return listDescendants(isRunning(child) ? [child.pid, ...pids] : pids, system);
 }
 
 function signalAll(processes: readonly ProcessIdentity[], signal: NodeJS.Signals): void {

@@ -16,7 +16,7 @@ export class CommandProcess {
   /** Never rejects. */
   readonly result: Promise<CommandResult>;
   #child: ChildProcess | undefined;
-  /** The descendants that the command had when it was last sent SIGTERM. */
+  /** The descendants that the command had whenever it was sent SIGTERM. */
   #descendants: readonly ProcessIdentity[] = [];
 
   /** @param descriptors - The file descriptors above 2 that the command gets, under the same numbers. */
@@ -38,7 +38,7 @@ export class CommandProcess {
 
   send(signal: NodeJS.Signals): void {
     if (this.#child === undefined) return;
-    if (signal === 'SIGTERM') this.#descendants = listRunningDescendants(this.#child);
+    if (signal === 'SIGTERM') this.#descendants = listRunningDescendants(this.#child, this.#descendants);
     forwardSignal(this.#child, signal);
   }
 
