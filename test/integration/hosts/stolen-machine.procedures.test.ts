@@ -140,6 +140,18 @@ test.each(['login', 'entity'])("a repeated release of a host's name leaves its m
   await logInMachine('a1');
 });
 
+test('a name releases its new principal, although an earlier one with that name was released', async () => {
+  const entityId = await (await logInMachine('a1')).read<string>('auth/token/lookup-self', 'data.entity_id');
+  const principal = 'login:vm/a1';
+  await containPrincipal(admin, principal);
+  await admin.write('sys/containment/release', { principal });
+  await admin.send('DELETE', `identity/entity/id/${entityId}`);
+  node.advance(1_000);
+  await containPrincipal(admin, principal);
+  await admin.write('sys/containment/release', { principal });
+  await logInMachine('a1');
+});
+
 test("the release of a host does not release an entity that has its machine's login and another", async () => {
   await addHost('a1');
   await platform.enable(admin, 'people', ['web']);
