@@ -67,7 +67,10 @@ function refuseSecondRelease(
   candidates: readonly Containment[],
 ): void {
   if (next.release !== undefined) return;
-  const released = candidates.find(({ release, principals }) => release && principals[0] !== next.principals[0]);
+  // A release that precedes the containment belongs to an earlier incident.
+  const released = candidates.find(
+    ({ release, principals }) => release && release.logTimeMs >= next.blockedMs && principals[0] !== next.principals[0],
+  );
   if (released === undefined) return;
   const { id, name } = formatContainment(runtime, call, next);
   throw new LockstepError(
