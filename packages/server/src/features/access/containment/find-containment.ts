@@ -69,7 +69,8 @@ function refuseSecondRelease(
   if (next.release !== undefined) return;
   // A release that precedes the containment belongs to an earlier incident.
   const released = candidates.find(
-    ({ release, principals }) => release && release.logTimeMs >= next.blockedMs && principals[0] !== next.principals[0],
+    ({ release, principals }) =>
+      release && release.releasedMs >= next.containedMs && principals[0] !== next.principals[0],
   );
   if (released === undefined) return;
   const { id, name } = formatContainment(runtime, call, next);
