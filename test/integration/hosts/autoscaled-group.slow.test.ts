@@ -39,12 +39,12 @@ async function startAgent(host: TestClient) {
   const sendReport = () => report(host, [{ name: 'orders', revision }]);
   await sendReport();
   const takeSlot = () => ask({ revision });
-  const runTrial = async (result: 'passed' | 'failed'): Promise<void> => {
-    const trial = await takeSlot();
+  const finishTrial = async (trial: string, result: 'passed' | 'failed'): Promise<void> => {
     revision = await ask({ revision: result === 'passed' ? trial : revision, trial, result });
     await sendReport();
   };
-  return { sendReport, takeSlot, runTrial };
+  const runTrial = async (result: 'passed' | 'failed') => finishTrial(await takeSlot(), result);
+  return { sendReport, takeSlot, finishTrial, runTrial };
 }
 
 const addAgent = async (name: string) => startAgent(await addHost(name));
@@ -108,6 +108,66 @@ test('machines that have gone do not make a halt undo a change that most running
   for (const agent of [a, b]) await agent.runTrial('passed');
   await c.runTrial('failed');
   expect(await readStartingVersions()).toEqual({ 'secret/shop/api': 2 });
+});
+
+test('a change that stops one machine after another halts, although the first hosts have passed', async () => {
+  const [a, b, c, d] = await Promise.all([addAgent('a'), addAgent('b'), addAgent('c'), addAgent('d')]);
+  await writeSecret('two');
+  for (const agent of [a, b]) await agent.runTrial('passed');
+  await c.takeSlot();
+  await waitUntilSilent('c', 301_000);
+  await d.sendReport();
+  await d.takeSlot();
+  await waitUntilSilent('d', 301_000);
+  expect(await root.read(rolloutPath)).toMatchObject({ state: 'halted', halt: { host: 'd' } });
+  expect(await readStartingVersions()).toEqual({ 'secret/shop/api': 1 });
+});
+
+test("the passes in one group do not excuse the loss of another group's machines", async () => {
+  await platform.enable(root, 'batch', ['jobs']);
+  await root.write('sys/enrollment-rules/jobs', { auth_mount: 'batch', role: 'jobs' });
+  await declareService(node, 'orders', { env: { API: 'secret/shop/api' }, runs_on: { hosts: ['web', 'jobs'] } });
+  const addWorker = async (name: string) =>
+    startAgent((await enroll(root, 'jobs', { jwt: platform.sign(name, 'jobs') })).client);
+  const passing = await Promise.all([addAgent('a'), addAgent('b'), addWorker('first')]);
+  const lost = await addWorker('lost');
+  await writeSecret('two');
+  for (const agent of passing) await agent.runTrial('passed');
+  await lost.takeSlot();
+  await waitUntilSilent('lost', 301_000);
+  expect(await root.read(rolloutPath)).toMatchObject({ state: 'halted', halt: { host: 'lost' } });
+});
+
+test('a machine that still reports, but never finishes its trial, halts a rollout', async () => {
+  const [a, b, stuck] = await Promise.all([addAgent('a'), addAgent('b'), addAgent('stuck')]);
+  await writeSecret('two');
+  for (const agent of [a, b]) await agent.runTrial('passed');
+  await stuck.takeSlot();
+  await waitUntilSilent('stuck', 200_000);
+  await stuck.sendReport();
+  node.advance(101_000);
+  await expect.poll(() => root.read(rolloutPath)).toMatchObject({ halt: { host: 'stuck' } });
+});
+
+test('a machine that was cut off during its trial halts a rollout when it reports the failure', async () => {
+  const [a, b, cut] = await Promise.all([addAgent('a'), addAgent('b'), addAgent('cut')]);
+  await writeSecret('two');
+  for (const agent of [a, b]) await agent.runTrial('passed');
+  const trial = await cut.takeSlot();
+  await waitUntilSilent('cut', 301_000);
+  await cut.finishTrial(trial, 'failed');
+  expect(await root.read(rolloutPath)).toMatchObject({ state: 'halted', halt: { host: 'cut' } });
+});
+
+test('a halt undoes a change that one host has passed while the others were cut off', async () => {
+  const [a, b, c] = await Promise.all([addAgent('a'), addAgent('b'), addAgent('c')]);
+  await waitUntilSilent('b', 200_000);
+  await a.sendReport();
+  await writeSecret('two');
+  await a.runTrial('passed');
+  for (const agent of [b, c]) await agent.sendReport();
+  await b.runTrial('failed');
+  expect(await readStartingVersions()).toEqual({ 'secret/shop/api': 1 });
 });
 
 test('a halted rollout does not list its failed host as updating', async () => {
