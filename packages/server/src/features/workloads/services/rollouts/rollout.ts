@@ -10,7 +10,7 @@ import {
   type ServiceFact,
 } from '../../../../apply/services/facts.generated.ts';
 import { readRevisions, readRolloutProgress } from '../../../../apply/services/records.ts';
-import { readHostState } from '../../hosts/read-hosts.ts';
+import { isHostSilent, readHostState } from '../../hosts/read-hosts.ts';
 import { getScanState } from '../../../../background/credential-scans.ts';
 import type { StoredService } from '../read-services.ts';
 import { announcedRoundsMax, maxParallelDefault, revisionsMax, slotsMax, slotTimeoutMs } from './limits.ts';
@@ -25,10 +25,14 @@ import {
   type RolloutContext,
   withCreationTimes,
 } from './revisions.ts';
-import type { EnrolledHost } from '@lockstep/reports/service-reports';
+import type { EnrolledHost, HostServiceReport } from '@lockstep/reports/service-reports';
+
+interface Participant extends Pick<EnrolledHost, 'group' | 'state' | 'self_enrolled'> {
+  readonly report: HostServiceReport | undefined;
+}
 
 /** Returns the hosts that take part. */
-type ListHosts = () => Promise<readonly Pick<EnrolledHost, 'group' | 'state'>[]>;
+type ListHosts = () => Promise<readonly Participant[]>;
 
 export interface Assignment {
   readonly revision: Revision;
@@ -60,8 +64,7 @@ export class Rollout {
     for (const { host, takenMs } of this.#progress.slots) {
       if (context.nowMs - takenMs < slotTimeoutMs) continue;
       const stored = this.#findEnrolled(host);
-      if (stored !== undefined && !this.#isLikelyScaledIn(stored))
-        this.#halt(host, `it sent no result within ${slotTimeoutMs / 60_000} minutes`);
+      if (stored !== undefined) this.#timeOut(stored);
       this.#release(host);
     }
     // The test reads several records, so it stops at the first host that is still at work.
@@ -121,13 +124,15 @@ export class Rollout {
   /**
    * Records a host's result, and decides what it delivers.
    *
-   * @param listHosts - Called once for each revision and host group.
+   * @param listHosts - Called once for each revision and host group, and once for the failure that halts a revision.
    */
   async assign({ name: host, group }: StoredHost, request: RolloutRequest, listHosts: ListHosts): Promise<Assignment> {
     const isInTrial = this.updating.includes(host) && request.trial === this.#last.id;
     if (isInTrial && request.result === 'running' && !isWithdrawn(this.context, this.#last))
       return { revision: this.#last, isTrial: true };
-    if (isInTrial && request.result === 'failed') this.#halt(host, request.error);
+    // In a group that has passed, a host that was cut off may have lost its slot without a halt.
+    const mayHaveTried = isInTrial || (request.trial === this.#last.id && this.#hasGroupPassed(group));
+    if (mayHaveTried && request.result === 'failed') await this.#fail(host, request.error, listHosts);
     if (isInTrial && request.result === 'passed') await this.#pass(group, listHosts);
     const isBusy = request.trial !== '' && request.result !== 'passed';
     const held = this.#findHeld(request.revision);
@@ -212,7 +217,7 @@ export class Rollout {
   async #pass(group: string, listHosts: ListHosts): Promise<void> {
     const { passedCount, hostCount, groups } = this.#progress;
     this.#progress = { ...this.#progress, passedCount: passedCount + 1 };
-    if (!groups.some(({ name }) => name === group)) {
+    if (!this.#hasGroupPassed(group)) {
       const all = await listHosts();
       // A silent host may be dead, so it adds no slot to its group. It may also run, so it counts for the majority.
       const passed = {
@@ -222,6 +227,28 @@ export class Rollout {
       this.#progress = { ...this.#progress, hostCount: hostCount || all.length || 1, groups: [...groups, passed] };
     }
     if (this.#last.haltedHost === '') this.#updateLast({ hasPassed: true, isGood: true });
+  }
+
+  #hasGroupPassed(group: string): boolean {
+    return this.#progress.groups.some(({ name }) => name === group);
+  }
+
+  /** Machines that were silent at the first pass, and so were not counted, may have returned since. */
+  async #fail(host: string, reason: string, listHosts: ListHosts): Promise<void> {
+    const { passedCount, hostCount } = this.#progress;
+    const { id, haltedHost } = this.#last;
+    if (haltedHost === '' && 2 * passedCount > hostCount) {
+      const outdated = (await listHosts()).filter((one) => one.self_enrolled === true && one.report?.revision !== id);
+      this.#progress = { ...this.#progress, hostCount: Math.max(hostCount, passedCount + outdated.length) };
+    }
+    this.#halt(host, reason);
+  }
+
+  /** Each lost machine cancels one pass, so that early passes cannot excuse any number of losses. */
+  #timeOut(host: StoredHost): void {
+    if (this.#isLikelyScaledIn(host))
+      this.#progress = { ...this.#progress, passedCount: this.#progress.passedCount - 1 };
+    else this.#halt(host.name, `it sent no result within ${slotTimeoutMs / 60_000} minutes`);
   }
 
   /** A revision that most hosts run stays good, so that one late host cannot bring back an old secret. */
@@ -249,12 +276,16 @@ export class Rollout {
   }
 
   /**
-   * Reports whether an autoscaler, and not the revision, is the likely reason that a host has sent no result. A
-   * revision that stops machines leaves at least as many hosts without a result as have passed.
+   * Reports whether an autoscaler, and not the revision, is the likely reason that a host has sent no result: the
+   * machine is silent, and its group has more passes than hosts without a result.
    */
-  #isLikelyScaledIn({ machineId, group }: StoredHost): boolean {
-    const { passedCount, slots, groups } = this.#stored.progress;
-    return machineId !== '' && passedCount > slots.length && groups.some(({ name }) => name === group);
+  #isLikelyScaledIn(host: StoredHost): boolean {
+    const { runtime, nowMs } = this.context;
+    if (host.machineId === '' || !isHostSilent(runtime, host, nowMs) || !this.#hasGroupPassed(host.group)) return false;
+    const { passedCount, slots, groups } = this.#progress;
+    // Passes are not stored by group, so this assumes that all hosts of the other groups have passed.
+    const othersCount = groups.reduce((sum, { name, hostCount }) => (name === host.group ? sum : sum + hostCount), 0);
+    return passedCount - othersCount > slots.filter(({ group }) => group === host.group).length;
   }
 
   #findEnrolled(name: string): StoredHost | undefined {
