@@ -1,6 +1,7 @@
 // Finds where a service runs: in the reports of its group's hosts, and in the access inventory.
 import type { EnrolledHost, HostServiceReport } from '@lockstep/reports/service-reports';
 import { getServicePath, getServiceRoleName } from '@lockstep/service/names';
+import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { UseCaller } from '../../../../apply/inventory/facts.generated.ts';
 import { iterateUsesOfPaths } from '../../../access/inventory/uses/read-uses.ts';
@@ -33,9 +34,11 @@ export async function listGroupHosts(context: ServiceContext): Promise<BoundedLi
   const paths = new Set(latest.map(({ path }) => path));
   const isEarlier = (entry: string): boolean => !entries.has(entry) && paths.has(parseRetainedVersion(entry).path);
   const items: GroupHost[] = [];
+  const pacer = { yieldedAtMs: performance.now() };
   for (const group of listPlaceGroups(service.definition.runs_on))
     for (const { services, ...one } of await readHosts(context, group)) {
       if (items.length === scannedHostsMax) return { items, isComplete: false };
+      await yieldIfTimeSliceElapsed(pacer);
       const contactMs = Date.parse(one.last_contact_time ?? '') || 0;
       const report = services.find(({ name }) => name === service.name);
       items.push({ ...one, contactMs, report, hasEarlierSecret: report?.retained?.some(isEarlier) === true });
