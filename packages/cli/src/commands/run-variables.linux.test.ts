@@ -62,6 +62,12 @@ describe('--keep-token with --login', async () => {
     expect(out).toBe(`${node.http}\n${lost},${node.http}\n`);
   });
 
+  test("removes the address of a Vault agent, which Vault's clients prefer to VAULT_ADDR", async () => {
+    const inherited = `VAULT_AGENT_ADDR=${lost} BAO_AGENT_ADDR=${lost}`;
+    const command = 'printenv VAULT_ADDR VAULT_AGENT_ADDR BAO_AGENT_ADDR';
+    expect((await shell(`${inherited} lockstep run ${login} --keep-token -- ${command}`)).out).toBe(`${node.http}\n`);
+  });
+
   test('does not blame the service if no node can be reached', async () => {
     const { err } = await shell(`VAULT_CLIENT_TIMEOUT=1 lockstep run --address=${lost} ${login} --service job -- true`);
     expect(err).toContain('cannot connect');
