@@ -268,6 +268,8 @@ function toClusterVariables(
     ...(caFile && { LOCKSTEP_CACERT: caFile, VAULT_CACERT: caFile }),
     // These would take precedence over Vault's variables.
     BAO_ADDR: undefined,
+    BAO_AGENT_ADDR: undefined,
+    VAULT_AGENT_ADDR: undefined,
     BAO_NAMESPACE: undefined,
     LOCKSTEP_NAMESPACE: undefined,
   };
