@@ -44,7 +44,8 @@ async function startAgent(host: TestClient) {
     await sendReport();
   };
   const runTrial = async (result: 'passed' | 'failed') => finishTrial(await takeSlot(), result);
-  return { sendReport, takeSlot, finishTrial, runTrial };
+  const stop = () => report(host, [{ name: 'orders', revision, ready: false, error: 'the agent has stopped' }]);
+  return { sendReport, takeSlot, finishTrial, runTrial, stop };
 }
 
 const addAgent = async (name: string) => startAgent(await addHost(name));
@@ -84,15 +85,20 @@ test('a rollout skips a silent host that has enrolled itself, unless an outage m
 });
 
 test.each([
-  { isInvited: false, passed: 2, state: 'complete' },
-  { isInvited: false, passed: 1, state: 'halted' },
-  { isInvited: true, passed: 2, state: 'halted' },
-])('a machine disappears during its trial: %o', async ({ isInvited, passed, state }) => {
+  { isInvited: false, stops: 'in the trial', passed: 1, state: 'complete' },
+  { isInvited: false, stops: 'in the trial', passed: 0, state: 'halted' },
+  { isInvited: false, stops: 'before the trial', passed: 2, state: 'halted' },
+  { isInvited: false, stops: 'never', passed: 2, state: 'halted' },
+  { isInvited: true, stops: 'in the trial', passed: 2, state: 'halted' },
+])('a machine disappears during its trial: %o', async ({ isInvited, stops, passed, state }) => {
   const gone = await startAgent(await (isInvited ? enrollHost(root, 'gone', []) : addHost('gone')));
   const others = await Promise.all(['a', 'b'].slice(0, passed).map(addAgent));
   await writeSecret('two');
   for (const agent of others) await agent.runTrial('passed');
+  if (stops === 'before the trial') await gone.stop();
+  node.advance(1_000);
   await gone.takeSlot();
+  if (stops === 'in the trial') await gone.stop();
   await waitUntilSilent('gone', 301_000);
   for (const agent of others) await agent.sendReport();
   expect(await root.read(rolloutPath, 'data.state')).toBe(state);
@@ -101,7 +107,7 @@ test.each([
 
 test('machines that have gone do not make a halt undo a change that most running hosts have', async () => {
   const [a, b, c] = await Promise.all([addAgent('a'), addAgent('b'), addAgent('c')]);
-  await Promise.all(['gone-1', 'gone-2'].map(addAgent));
+  for (const name of ['gone-1', 'gone-2']) await (await addAgent(name)).stop();
   await waitUntilSilent('gone-1', 200_000);
   for (const agent of [a, b, c]) await agent.sendReport();
   await writeSecret('two');
@@ -119,7 +125,7 @@ test('a change that stops one machine after another halts, although the first ho
   await d.sendReport();
   await d.takeSlot();
   await waitUntilSilent('d', 301_000);
-  expect(await root.read(rolloutPath)).toMatchObject({ state: 'halted', halt: { host: 'd' } });
+  expect(await root.read(rolloutPath)).toMatchObject({ state: 'halted', halt: { host: 'c' } });
   expect(await readStartingVersions()).toEqual({ 'secret/shop/api': 1 });
 });
 

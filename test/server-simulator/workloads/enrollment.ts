@@ -2,7 +2,7 @@
 // A removal by hand keeps it out until it is allowed, even across a restore. A new enrollment ends the earlier one.
 // A contained machine can neither log in nor enroll, and the status lists its host's uses, even after the removal.
 // A silent host is removed, but not within ten minutes of a gap in time or a restore.
-// A machine that disappears during its trial halts a rollout only if too few hosts have passed.
+// A machine that disappears during its trial halts a rollout, unless its agent has stopped and a host has passed.
 import type { JsonObject } from '@lockstep/contract/json';
 import type { HostCredentials, HostList } from '@lockstep/reports/service-reports';
 import type { RolloutAssignment } from '@lockstep/reports/rollout-reports';
@@ -99,22 +99,26 @@ export const workload: Workload = {
           const definition = { owner: 'scale', runs_on: { hosts: 'scripted' } };
           await write(path, definition);
           const passedCount = random.below(3);
+          const stops = random.chance(0.5);
+          const services = [{ name: `scale-${id}`, version: 1, ready: false, error: 'the agent has stopped' }];
           const hosts = [];
           for (let index = 0; index <= passedCount; index++) {
             const token = requireOk(await (await enroll('scripted', `trial${id}-${index}`))()).auth.client_token;
             await write('sys/hosts/self', { agent_version: '1' }, { token });
             const ask = async (body: JsonObject) =>
               (await write<RolloutAssignment>(`${path}/rollout`, body, { token })).data.id;
-            hosts.push({ ask, revision: await ask({}) });
+            hosts.push({ token, ask, revision: await ask({}) });
           }
           await write(path, { ...definition, replace_credentials: true });
-          for (const [index, { ask, revision }] of hosts.entries()) {
+          for (const [index, { token, ask, revision }] of hosts.entries()) {
             const trial = await ask({ revision });
             if (index < passedCount) await ask({ revision: trial, trial, result: 'passed' });
+            else if (stops) await write('sys/hosts/self', { agent_version: '1', services }, { token });
           }
           await settle(6 * minuteMs);
           const { state } = (await read<RolloutStatus>(`${path}/rollout`)).data;
-          if ((state === 'halted') !== passedCount < 2) fail('enrollment/scale-in', `${state} after ${passedCount}`);
+          const isExcused = stops && passedCount > 0;
+          if ((state === 'halted') === isExcused) fail('enrollment/scale-in', `${state} after ${passedCount}`);
           await world.remove(path);
         },
         silenceMachine: async (random, id) => {

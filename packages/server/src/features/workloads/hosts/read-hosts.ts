@@ -14,7 +14,8 @@ import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
 import type { Call } from '@lockstep/contract/engine';
 import { derivePrincipal } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
-import type { EnrolledHost, HostList, HostReport } from '@lockstep/reports/service-reports';
+import type { EnrolledHost, HostList, HostReport, HostServiceReport } from '@lockstep/reports/service-reports';
+import { agentStoppedError } from '@lockstep/service/names';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { getCallScope, type Scope } from '../../../request/scope.ts';
 import { getScanState } from '../../../background/credential-scans.ts';
@@ -97,6 +98,14 @@ export function formatHost(runtime: ReportReader, scope: Scope, stored: StoredHo
       return { ...service, ready, ...(ready && healthy === true && { healthy }) };
     }),
   };
+}
+
+/**
+ * Reports whether a host has enrolled itself, and its last report says that its agent has stopped. An autoscaler's
+ * scale-in causes that report. A crash or a partition does not.
+ */
+export function isScaledIn(host: Pick<EnrolledHost, 'self_enrolled'>, report: HostServiceReport | undefined): boolean {
+  return host.self_enrolled === true && report?.error === agentStoppedError;
 }
 
 export function isHostSilent(runtime: ReportReader, stored: StoredHost, nowMs: number): boolean {

@@ -15,11 +15,12 @@ import { getScanState } from '../../../background/credential-scans.ts';
 import { resolveCallerPermissions } from '../../api/namespaces/visible-namespaces.ts';
 import { createServiceContext } from './diagnosis/context.ts';
 import { type GroupHost, listGroupHosts } from './diagnosis/instances.ts';
+import { isScaledIn } from '../hosts/read-hosts.ts';
 import { requireMembership, requirePermissions } from './ownership.ts';
 import { readService } from './read-services.ts';
 import { classifySecret, getApiPath, isDeliverable } from './rollouts/revisions.ts';
 import { type Assignment, Rollout } from './rollouts/rollout.ts';
-import { formatRollout, isLikelyGone, listParticipants, openRollout } from './diagnosis/rollout.ts';
+import { formatRollout, listParticipants, openRollout } from './diagnosis/rollout.ts';
 
 const route = createRouteFactory<ServiceFact>();
 const nameField = textField({ description: 'Name of the service', required: true, max: 256 });
@@ -86,7 +87,7 @@ async function assignRevision(
   const { host, rollout } = openAsHost(runtime, call, name);
   const listHosts = async (): Promise<readonly GroupHost[]> => {
     const { items } = await runtime.withoutTracking(() => listGroupHosts(createServiceContext(runtime, call, name)));
-    return listParticipants(items).filter((one) => !isLikelyGone(runtime, one));
+    return listParticipants(items).filter((one) => !isScaledIn(one, one.report));
   };
   const assignment = await rollout.assign(host, { ...request, error: toPrintable(request.error) }, listHosts);
   const events = rollout.hasEndedRound ? [buildEvent(name)] : [];

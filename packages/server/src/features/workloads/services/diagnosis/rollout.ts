@@ -15,11 +15,6 @@ export function listParticipants(hosts: readonly GroupHost[]): readonly GroupHos
   return hosts.filter(({ state, report }) => report?.revision !== undefined && ['enrolled', 'silent'].includes(state));
 }
 
-/** An autoscaler has probably ended a silent machine, unless an outage explains the silence. */
-export function isLikelyGone({ features }: Pick<ServiceContext['runtime'], 'features'>, host: GroupHost): boolean {
-  return host.state === 'silent' && host.self_enrolled === true && !features.areHostsReconnecting();
-}
-
 export function formatRollout(
   { runtime }: ServiceContext,
   rollout: Rollout,
@@ -30,9 +25,10 @@ export function formatRollout(
   const { updated = [], outdated = [] } = Object.groupBy(others, ({ report, hasEarlierSecret }) =>
     report?.revision === newest.id && !hasEarlierSecret ? 'updated' : 'outdated',
   );
-  const canSkip = updated.some(({ state }) => state === 'enrolled');
+  // An autoscaler has probably ended a silent machine, unless an outage explains the silence.
+  const canSkip = updated.some(({ state }) => state === 'enrolled') && !runtime.features.areHostsReconnecting();
   const { skipped = [], waiting = [] } = Object.groupBy(outdated, (host) =>
-    canSkip && isLikelyGone(runtime, host) ? 'skipped' : 'waiting',
+    canSkip && host.state === 'silent' && host.self_enrolled === true ? 'skipped' : 'waiting',
   );
   const halt = newest.haltedHost === '' ? null : { host: newest.haltedHost, reason: newest.haltReason };
   const isOpen = !newest.isGood || updating.length + waiting.length > 0;

@@ -10,7 +10,7 @@ import {
   type ServiceFact,
 } from '../../../../apply/services/facts.generated.ts';
 import { readRevisions, readRolloutProgress } from '../../../../apply/services/records.ts';
-import { isHostSilent, readHostState } from '../../hosts/read-hosts.ts';
+import { formatHost, isScaledIn, readHostState } from '../../hosts/read-hosts.ts';
 import { getScanState } from '../../../../background/credential-scans.ts';
 import type { StoredService } from '../read-services.ts';
 import { announcedRoundsMax, maxParallelDefault, revisionsMax, slotsMax, slotTimeoutMs } from './limits.ts';
@@ -25,14 +25,10 @@ import {
   type RolloutContext,
   withCreationTimes,
 } from './revisions.ts';
-import type { EnrolledHost, HostServiceReport } from '@lockstep/reports/service-reports';
-
-interface Participant extends Pick<EnrolledHost, 'group' | 'state' | 'self_enrolled'> {
-  readonly report: HostServiceReport | undefined;
-}
+import type { EnrolledHost } from '@lockstep/reports/service-reports';
 
 /** Returns the hosts that take part. */
-type ListHosts = () => Promise<readonly Participant[]>;
+type ListHosts = () => Promise<readonly Pick<EnrolledHost, 'group' | 'state'>[]>;
 
 export interface Assignment {
   readonly revision: Revision;
@@ -63,13 +59,12 @@ export class Rollout {
     this.#stored = { revisions: this.#revisions, progress: this.#progress };
     for (const { host, takenMs } of this.#progress.slots) {
       if (context.nowMs - takenMs < slotTimeoutMs) continue;
-      const stored = this.#findEnrolled(host);
-      if (stored !== undefined) this.#timeOut(stored);
+      if (this.#isEnrolled(host) && !this.#hasLeftTrial(host, takenMs))
+        this.#halt(host, `it sent no result within ${slotTimeoutMs / 60_000} minutes`);
       this.#release(host);
     }
     // The test reads several records, so it stops at the first host that is still at work.
-    if (this.updating.every((host) => this.#findEnrolled(host) === undefined))
-      this.#progress = { ...this.#progress, slots: [] };
+    if (!this.updating.some((host) => this.#isEnrolled(host))) this.#progress = { ...this.#progress, slots: [] };
     const good = this.#revisions.findLast(({ isGood }) => isGood);
     if (good === undefined || good.deliveryJson === '' || isWithdrawn(context, good)) this.#replaceGood(good);
   }
@@ -124,15 +119,13 @@ export class Rollout {
   /**
    * Records a host's result, and decides what it delivers.
    *
-   * @param listHosts - Called once for each revision and host group, and once for the failure that halts a revision.
+   * @param listHosts - Called once for each revision and host group.
    */
   async assign({ name: host, group }: StoredHost, request: RolloutRequest, listHosts: ListHosts): Promise<Assignment> {
     const isInTrial = this.updating.includes(host) && request.trial === this.#last.id;
     if (isInTrial && request.result === 'running' && !isWithdrawn(this.context, this.#last))
       return { revision: this.#last, isTrial: true };
-    // In a group that has passed, a host that was cut off may have lost its slot without a halt.
-    const mayHaveTried = isInTrial || (request.trial === this.#last.id && this.#hasGroupPassed(group));
-    if (mayHaveTried && request.result === 'failed') await this.#fail(host, request.error, listHosts);
+    if (isInTrial && request.result === 'failed') this.#halt(host, request.error);
     if (isInTrial && request.result === 'passed') await this.#pass(group, listHosts);
     const isBusy = request.trial !== '' && request.result !== 'passed';
     const held = this.#findHeld(request.revision);
@@ -217,7 +210,7 @@ export class Rollout {
   async #pass(group: string, listHosts: ListHosts): Promise<void> {
     const { passedCount, hostCount, groups } = this.#progress;
     this.#progress = { ...this.#progress, passedCount: passedCount + 1 };
-    if (!this.#hasGroupPassed(group)) {
+    if (!groups.some(({ name }) => name === group)) {
       const all = await listHosts();
       // A silent host may be dead, so it adds no slot to its group. It may also run, so it counts for the majority.
       const passed = {
@@ -227,28 +220,6 @@ export class Rollout {
       this.#progress = { ...this.#progress, hostCount: hostCount || all.length || 1, groups: [...groups, passed] };
     }
     if (this.#last.haltedHost === '') this.#updateLast({ hasPassed: true, isGood: true });
-  }
-
-  #hasGroupPassed(group: string): boolean {
-    return this.#progress.groups.some(({ name }) => name === group);
-  }
-
-  /** Machines that were silent at the first pass, and so were not counted, may have returned since. */
-  async #fail(host: string, reason: string, listHosts: ListHosts): Promise<void> {
-    const { passedCount, hostCount } = this.#progress;
-    const { id, haltedHost } = this.#last;
-    if (haltedHost === '' && 2 * passedCount > hostCount) {
-      const outdated = (await listHosts()).filter((one) => one.self_enrolled === true && one.report?.revision !== id);
-      this.#progress = { ...this.#progress, hostCount: Math.max(hostCount, passedCount + outdated.length) };
-    }
-    this.#halt(host, reason);
-  }
-
-  /** Each lost machine cancels one pass, so that early passes cannot excuse any number of losses. */
-  #timeOut(host: StoredHost): void {
-    if (this.#isLikelyScaledIn(host))
-      this.#progress = { ...this.#progress, passedCount: this.#progress.passedCount - 1 };
-    else this.#halt(host.name, `it sent no result within ${slotTimeoutMs / 60_000} minutes`);
   }
 
   /** A revision that most hosts run stays good, so that one late host cannot bring back an old secret. */
@@ -275,23 +246,22 @@ export class Rollout {
     this.#progress = rolloutProgressCodec.initial;
   }
 
-  /**
-   * Reports whether an autoscaler, and not the revision, is the likely reason that a host has sent no result: the
-   * machine is silent, and its group has more passes than hosts without a result.
-   */
-  #isLikelyScaledIn(host: StoredHost): boolean {
-    const { runtime, nowMs } = this.context;
-    if (host.machineId === '' || !isHostSilent(runtime, host, nowMs) || !this.#hasGroupPassed(host.group)) return false;
-    const { passedCount, slots, groups } = this.#progress;
-    // Passes are not stored by group, so this assumes that all hosts of the other groups have passed.
-    const othersCount = groups.reduce((sum, { name, hostCount }) => (name === host.group ? sum : sum + hostCount), 0);
-    return passedCount - othersCount > slots.filter(({ group }) => group === host.group).length;
+  /** Reports whether a host was scaled in after `takenMs`. Before its group has a pass, the revision is suspect. */
+  #hasLeftTrial(name: string, takenMs: number): boolean {
+    const { runtime, scope, nowMs } = this.context;
+    const stored = readHost(getScanState(runtime, scope.mounts.identity), name);
+    if (stored === undefined || stored.contactMs < takenMs) return false;
+    if (!this.#progress.groups.some((group) => group.name === stored.group)) return false;
+    const host = formatHost(runtime, scope, stored, nowMs);
+    const report = host.services.find((service) => service.name === this.service.name);
+    return isScaledIn(host, report);
   }
 
-  #findEnrolled(name: string): StoredHost | undefined {
+  #isEnrolled(name: string): boolean {
     const { runtime, scope } = this.context;
     const host = readHost(getScanState(runtime, scope.mounts.identity), name);
-    if (host === undefined || !this.#groups.includes(host.group)) return undefined;
-    return readHostState(runtime, scope, host) === 'enrolled' ? host : undefined;
+    return (
+      host !== undefined && this.#groups.includes(host.group) && readHostState(runtime, scope, host) === 'enrolled'
+    );
   }
 }
