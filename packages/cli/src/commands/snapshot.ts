@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import { type Command, Option } from 'commander';
 import { command, connectToRootNamespace, type SessionFactory, type CommandSession } from '../command.ts';
-import { type CliError, remoteErrorExitCode, createLocalError } from '../failure.ts';
+import { remoteErrorExitCode, createLocalError } from '../failure.ts';
 import { collectRepeatedOption, parseWholeNumber } from '../option-values.ts';
 import { formatJson, type TableRow, toSortedRows, formatTable } from '../output.ts';
 import { type OutputFormat, type GlobalOptions, resolveOutputFormat, resolveClientSettings } from '../settings.ts';
@@ -157,7 +157,7 @@ function testCommand(terminal: Terminal): Command {
     async (location: string, options: S3BucketOptions & { readonly config?: string }) => {
       await withSnapshotFile({ terminal, at: location, options }, async (file) => {
         const snapshot = await inspectFile(terminal, file, location);
-        if (options.config === undefined) throw createMissingConfigError(snapshot);
+        if (options.config === undefined) return await refuseMissingConfig(snapshot);
         await testRestore(terminal, file, options.config);
       });
       terminal.print(`${location} was restored, opened, and served\n`);
@@ -169,8 +169,10 @@ async function testRestore(terminal: Terminal, file: string, configFile: string)
   await withRestoredNode(terminal, { file, opener: { by: 'seals', configFile } }, async () => undefined);
 }
 
-function createMissingConfigError({ sealNames }: InspectedSnapshot): CliError {
-  return createLocalError(
+async function refuseMissingConfig({ sealNames }: InspectedSnapshot): Promise<never> {
+  // In the CLI package, no configuration would help. This import then throws an error that says what to install.
+  await import('@lockstep/server/node/open-node');
+  throw createLocalError(
     `--config must name a file that configures one of the snapshot's seals (${sealNames.join(', ')})`,
     'Give the cluster file or a node configuration, such as ~/.local/share/lockstep/node.json of lockstep up.\n' +
       'If you have only the seal key, see "Use a copy of the seal key" in docs/operations/up.md.',
@@ -308,7 +310,7 @@ async function restoreSelectedPaths(
   // A node of `lockstep up` has a seal key, and no key shares.
   const config = request.options.config ?? (upDirectory && locateFolder(terminal, upDirectory).config);
   if (force === true) throw createLocalError("--force replaces the whole state and can't be combined with --path");
-  if (config === undefined && request.snapshot.unsealShares === 0) throw createMissingConfigError(request.snapshot);
+  if (config === undefined && request.snapshot.unsealShares === 0) await refuseMissingConfig(request.snapshot);
   const opener: UnsealMethod =
     config === undefined
       ? { by: 'shares', nextShare: createShareReader(terminal) }
