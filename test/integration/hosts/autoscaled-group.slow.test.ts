@@ -1,5 +1,5 @@
 // What the commands show an operator about a group whose machines enroll themselves.
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RolloutAssignment } from '@lockstep/reports/rollout-reports';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -7,9 +7,9 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import type { JsonFields, TestClient } from '../../support/test-client.ts';
-import { declareService, runLockstep } from '../agent/services.fixture.ts';
+import { configureAgent, declareService, runLockstep } from '../agent/services.fixture.ts';
 import { enrollHost, report } from '../services/diagnosis.fixture.ts';
-import { prepareForServices } from './enrolled-host.fixture.ts';
+import { HostMachine, prepareForServices } from './enrolled-host.fixture.ts';
 import { enroll, Platform, tryEnroll } from './self-enrollment.fixture.ts';
 
 const platform = new Platform();
@@ -103,6 +103,33 @@ test.each([
   for (const agent of others) await agent.sendReport();
   expect(await root.read(rolloutPath, 'data.state')).toBe(state);
   expect((await print('service rollout orders')).match(/: +gone/g)).toHaveLength(1);
+});
+
+test('an agent that stops during a trial, after its program, reports its stop and no failure', async () => {
+  const first = await addAgent('first');
+  await using machine = new HostMachine(node);
+  writeFileSync(join(machine.folder, 'jwt'), platform.sign('gone'), { mode: 0o600 });
+  // The program has stopped by the time of the trial's first health check.
+  const health = ['sh', '-c', 'cd "$LOCKSTEP_DIRECTORY"; grep -q =two env || exit 0; touch ../../checked; exit 1'];
+  configureAgent(machine, {
+    address: node.http,
+    ca_cert: node.caFile,
+    refresh_interval: '1s',
+    host_group: 'web',
+    login: { method: 'jwt', jwt_file: 'jwt' },
+    services: { orders: { reload: ['true'], health } },
+  });
+  await writeSecret('two');
+  const trial = await first.takeSlot();
+  await machine.startAgent();
+  await expect.poll(() => machine.agent?.listServiceReports()[0]?.revision).toBeDefined();
+  await first.finishTrial(trial, 'passed');
+  await expect.poll(() => existsSync(join(machine.folder, 'checked'))).toBe(true);
+  await machine.agent?.stop();
+  expect(await root.read(rolloutPath)).toMatchObject({ state: 'in-progress', updating: ['gone'] });
+  await waitUntilSilent('gone', 301_000);
+  await first.sendReport();
+  expect(await root.read(rolloutPath)).toMatchObject({ state: 'complete', skipped: ['gone'] });
 });
 
 test('machines that have gone do not make a halt undo a change that most running hosts have', async () => {
