@@ -143,6 +143,16 @@ test('machines that have gone do not make a halt undo a change that most running
   expect(await readStartingVersions()).toEqual({ 'secret/shop/api': 2 });
 });
 
+test('a halt undoes a change that one host has passed while the other agents were restarting', async () => {
+  const [a, b, c] = await Promise.all([addAgent('a'), addAgent('b'), addAgent('c')]);
+  for (const agent of [b, c]) await agent.stop();
+  await writeSecret('two');
+  await a.runTrial('passed');
+  for (const agent of [b, c]) await agent.sendReport();
+  await b.runTrial('failed');
+  expect(await readStartingVersions()).toEqual({ 'secret/shop/api': 1 });
+});
+
 test('a change that stops one machine after another halts, although the first hosts have passed', async () => {
   const [a, b, c, d] = await Promise.all([addAgent('a'), addAgent('b'), addAgent('c'), addAgent('d')]);
   await writeSecret('two');
