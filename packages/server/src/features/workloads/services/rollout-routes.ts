@@ -87,7 +87,8 @@ async function assignRevision(
   const { host, rollout } = openAsHost(runtime, call, name);
   const listHosts = async (): Promise<readonly GroupHost[]> => {
     const { items } = await runtime.withoutTracking(() => listGroupHosts(createServiceContext(runtime, call, name)));
-    return listParticipants(items).filter((one) => !isScaledIn(one, one.report));
+    // An agent that restarts also reports its stop, but it reports again before its host is silent.
+    return listParticipants(items).filter((one) => one.state !== 'silent' || !isScaledIn(one, one.report));
   };
   const assignment = await rollout.assign(host, { ...request, error: toPrintable(request.error) }, listHosts);
   const events = rollout.hasEndedRound ? [buildEvent(name)] : [];
