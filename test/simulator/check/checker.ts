@@ -200,6 +200,9 @@ export class InvariantChecker {
     // Count only heartbeats as contact with the leader, because the receiving node may delay or drop snapshots and
     // appends.
     if (message.type !== 'heartbeat' || message.term < (node.last?.term ?? 0)) return;
+    // A node that has missed the leader's promotion drops its heartbeats until it has a proof (`unproven-learner.ts`).
+    const { voters, votersOutgoing } = node.voting;
+    if (!voters.includes(message.from) && !votersOutgoing.includes(message.from)) return;
     node.lastHeartbeatMs = this.#options.nowMs();
     if (node.campaign === 'done') node.campaign = 'own';
   }
