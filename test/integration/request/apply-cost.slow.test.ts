@@ -229,7 +229,8 @@ test('authorizes expensive requests in different turns', async () => {
   const data = { a: Array.from({ length: 130 }, (_, at) => `aaaaa${at}`) };
   const send = () => expect(node.send({ ...request, data })).rejects.toThrow('work budget');
   const startMs = readOwnThreadCpuMs();
-  const largestMs = await findLargestTurn(readOwnThreadCpuMs, Promise.all(Array.from({ length: 10 }, send)));
+  // A request can take as little as 3 ms, and together they must exceed several time slices of 20 ms.
+  const largestMs = await findLargestTurn(readOwnThreadCpuMs, Promise.all(Array.from({ length: 60 }, send)));
   expect(largestMs).toBeLessThan((readOwnThreadCpuMs() - startMs) / 2);
 });
 
