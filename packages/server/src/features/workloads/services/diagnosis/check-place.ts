@@ -4,6 +4,7 @@ import { formatAge } from '@lockstep/service/format-age';
 import { agentStoppedError, getEnrollmentRulePath } from '@lockstep/service/names';
 import { getLoginMount } from '@lockstep/service/places';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
+import { isScaledIn } from '../../hosts/read-hosts.ts';
 import type { ServiceContext } from './context.ts';
 import type { BoundedList, GroupHost } from './instances.ts';
 import { namedHostsMax, scannedHostsMax } from './limits.ts';
@@ -138,8 +139,7 @@ function diagnoseAgent(
   const { group, report, contactMs, hasEarlierSecret } = host;
   if (report === undefined) return undefined;
   if (report.error === agentStoppedError) {
-    // Each scale-in stops an agent.
-    const conclude = isSelfEnrolled(host) && runningGroups.has(group) ? warn : fail;
+    const conclude = isScaledIn(host, report) && runningGroups.has(group) ? warn : fail;
     return conclude(agentStoppedError, `start the agent; ${adviseOnGoneHosts(group, [host])}`);
   }
   const nextStep = 'a running agent retries by itself; if this remains, run lockstep agent status on the host';
