@@ -40,7 +40,8 @@ const literals: ByProject<Variables> = {
 const reservedNames: ByProject<readonly string[]> = {
   // node-gyp runs the program that this variable names.
   arrow: ['PYTHON'],
-  'cookiecutter-django': ['AWS_ENDPOINT_URL'],
+  // IPython runs the startup files in its directory.
+  'cookiecutter-django': ['AWS_ENDPOINT_URL', 'IPYTHONDIR'],
   // Dify installs plugins from this server.
   dify: ['PIP_MIRROR_URL'],
   librechat: ['NODE_OPTIONS'],
