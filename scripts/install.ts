@@ -12,7 +12,9 @@ try {
   if (earlier.length === 0) console.log('Next, start a node: lockstep up');
   else
     console.log(
-      `Restart lockstep up, or repeat lockstep up --systemd. Then you can delete the earlier builds: ${earlier.join(' ')}`,
+      'Restart lockstep up, or repeat lockstep up --systemd.\n' +
+        'Keep the earlier builds until you trust this one, and have restarted the agents and every lockstep run.\n' +
+        `You can then delete them: ${earlier.join(' ')}`,
     );
 } catch (error) {
   console.error(`install: ${error instanceof Error ? error.message : String(error)}`);
