@@ -134,7 +134,7 @@ async function requireRefusals(
     );
     unused.delete(exception?.[0] ?? '');
     if (exception !== undefined) continue;
-    const [method = '', path = ''] = route.replaceAll(/\{(\w+)\}/g, (_, key: string) => samples[key] ?? 'a').split(' ');
+    const [method = '', path = ''] = fillParameters(route).split(' ');
     const required = Object.entries(schemas.get(route) ?? {}).filter(
       ([key, schema]) => schema['required'] === true || `${path} ${key}` === 'database/config/a plugin_name',
     );
@@ -161,6 +161,12 @@ const samples: { readonly [name: string]: string } = {
   plugin_name: 'redis-database-plugin',
   subject: uuid,
 };
+
+function fillParameters(route: string): string {
+  // The name of a public certificate has the form ROLE/NAME.
+  const fallback = route.includes('public-ca/certificates/') ? 'a/a' : 'a';
+  return route.replaceAll(/\{(\w+)\}/g, (_, key: string) => samples[key] ?? fallback);
+}
 
 function chooseSample(schema: Fields): unknown {
   if (Object(schema['items']).type === 'object') return [{}];

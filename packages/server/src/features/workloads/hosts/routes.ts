@@ -9,7 +9,7 @@ import {
   type Route,
 } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
-import { integerField, objectField, textField } from '@lockstep/contract/fields';
+import { integerField, objectField, refuseNull, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { secretField } from '@lockstep/contract/secret-fields';
 import type { HostIdentity } from '@lockstep/reports/service-reports';
@@ -118,7 +118,7 @@ function createEnrollmentRoutes(runtime: Runtime, deps: HostRouteDependencies): 
       isPublic: true,
       rejectsUnknownFields: true,
       summary: "Create the host of a machine that the group's enrollment rule accepts, and return its AppRole login",
-      fields: { group: hostFields.group, login: secretField(objectField({ description, default: {} })) },
+      fields: { group: hostFields.group, login: secretField(refuseNull(objectField({ description, default: {} }))) },
       handle: (call, { group, login }) =>
         enrollMachine(runtime, call, { group: requireName('group', group), login }, deps.openGroup),
     }),
