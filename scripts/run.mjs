@@ -20,8 +20,9 @@ const path = [dirname(node), join(root, 'node_modules', '.bin'), process.env.PAT
 const child = spawn(node, [resolve(root, file), ...args], {
   stdio: 'inherit',
   env: {
-    // Enlarge the libuv thread pool, which LevelDB and file I/O share. The size can be set only at startup.
+    // A node needs these at its start. See runtime-options.ts in packages/dev-cluster.
     UV_THREADPOOL_SIZE: '16',
+    MALLOC_ARENA_MAX: '4',
     // Cache type stripping and compilation between runs.
     NODE_COMPILE_CACHE: join(root, 'node_modules', '.cache', 'node'),
     ...process.env,

@@ -20,13 +20,14 @@ elif ! "$node" --version >/dev/null 2>&1; then
   refuse_system
 fi
 set -- "$here/node_modules/@lockstep/cli/lib/cli-main.cjs" "$@"
-# Only nodes get these settings. V8 options slow down the start, and `lockstep run` would pass the variable to its child.
+# Only nodes get these settings. V8 options slow down the start, and `lockstep run` would pass the variables to its child.
 case ${2-} in
 server | dev | up)
   # The other commands run wherever Node.js does.
   case $(getconf GNU_LIBC_VERSION 2>/dev/null) in 'glibc 2.'[12]? | 'glibc 2.3'[0-3]) refuse_system ;; esac
+  # runtime-options.ts in packages/dev-cluster gives the reasons for these variables and options.
   export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
-  # The options of development nodes and benchmarks; see runtime-options.ts in packages/dev-cluster.
+  export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-4}"
   set -- --initial-old-space-size=128 --max-semi-space-size=16 --report-exclude-env "$@"
   ;;
 esac

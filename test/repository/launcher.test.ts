@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { nodeJsEnvironment } from '@lockstep/dev-cluster/runtime-options';
 import { expect, onTestFinished, test } from 'vitest';
 
 test.each([
@@ -21,6 +22,16 @@ test.each([
   expect(spawnSync('sh', [join(import.meta.dirname, '../../scripts/package/lockstep.sh')], { env }).status).toBe(
     status,
   );
+});
+
+test.each([
+  ['scripts/package/lockstep.sh', 'export NAME="${NAME:-VALUE}"'],
+  ['scripts/run.mjs', "NAME: 'VALUE'"],
+  ['packages/cli/src/up/user-unit.ts', 'Environment=NAME=VALUE'],
+])('%s gives a node the environment of the benchmarks', (file, form) => {
+  const source = readFileSync(join(import.meta.dirname, '../..', file), 'utf8');
+  for (const [name, value] of Object.entries(nodeJsEnvironment))
+    expect(source).toContain(form.replaceAll('NAME', name).replace('VALUE', value));
 });
 
 test('a shell that traces its commands does not print the environment that it records for run', () => {

@@ -13,5 +13,11 @@ export const nodeJsArguments: readonly string[] = [
   '--report-exclude-env',
 ];
 
-/** Sets the size of the libuv thread pool, which LevelDB shares with Node.js and which is fixed at startup. */
-export const nodeJsEnvironment: { readonly [name: string]: string } = { UV_THREADPOOL_SIZE: '16' };
+/** Environment variables for a node process. They take effect only at its start, so every launcher sets them. */
+export const nodeJsEnvironment: { readonly [name: string]: string } = {
+  // The size of the libuv thread pool, which LevelDB shares with Node.js.
+  UV_THREADPOOL_SIZE: '16',
+  // By default, glibc gives each thread an arena, up to eight for each core. Each arena keeps tens of MiB that the
+  // databases have freed, and that no other arena can use. See M_ARENA_MAX in mallopt(3).
+  MALLOC_ARENA_MAX: '4',
+};

@@ -46,6 +46,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=exec
 Environment=UV_THREADPOOL_SIZE=16
+Environment=MALLOC_ARENA_MAX=4
 ExecStart=${formatUnitCommand([...program, 'up', '--dir', folder.path])}
 SyslogIdentifier=lockstep
 Restart=on-failure
