@@ -132,6 +132,17 @@ test('an agent that stops during a trial, after its program, reports its stop an
   expect(await root.read(rolloutPath)).toMatchObject({ state: 'complete', skipped: ['gone'] });
 });
 
+test('a machine that shuts down after its trial has timed out does not undo the halt', async () => {
+  const [a, stuck] = await Promise.all([addAgent('a'), addAgent('stuck')]);
+  await writeSecret('two');
+  await a.runTrial('passed');
+  await stuck.takeSlot();
+  await waitUntilSilent('stuck', 301_000);
+  expect(await root.read(rolloutPath, 'data.state')).toBe('halted');
+  await stuck.stop();
+  expect(await root.read(rolloutPath)).toMatchObject({ state: 'halted', halt: { host: 'stuck' } });
+});
+
 test('machines that have gone do not make a halt undo a change that most running hosts have', async () => {
   const [a, b, c] = await Promise.all([addAgent('a'), addAgent('b'), addAgent('c')]);
   for (const name of ['gone-1', 'gone-2']) await (await addAgent(name)).stop();
