@@ -246,11 +246,12 @@ export class Rollout {
     this.#progress = rolloutProgressCodec.initial;
   }
 
-  /** Reports whether a host was scaled in after `takenMs`. Before its group has a pass, the revision is suspect. */
+  /** Reports whether a host was scaled in during its trial. Before its group has a pass, the revision is suspect. */
   #hasLeftTrial(name: string, takenMs: number): boolean {
     const { runtime, scope, nowMs } = this.context;
     const stored = readHost(getScanState(runtime, scope.mounts.identity), name);
     if (stored === undefined || stored.contactMs < takenMs) return false;
+    if (stored.contactMs - takenMs >= slotTimeoutMs) return false;
     if (!this.#progress.groups.some((group) => group.name === stored.group)) return false;
     const host = formatHost(runtime, scope, stored, nowMs);
     const report = host.services.find((service) => service.name === this.service.name);
