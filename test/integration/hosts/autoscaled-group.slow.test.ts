@@ -143,6 +143,17 @@ test('a machine that shuts down after its trial has timed out does not undo the 
   expect(await root.read(rolloutPath)).toMatchObject({ state: 'halted', halt: { host: 'stuck' } });
 });
 
+test('a machine that crashes during its trial halts a rollout, although it reboots before the timeout', async () => {
+  const [a, crashed] = await Promise.all([addAgent('a'), addAgent('crashed'), addAgent('waiting')]);
+  await writeSecret('two');
+  await a.runTrial('passed');
+  await crashed.takeSlot();
+  node.advance(60_000);
+  await addAgent('crashed');
+  expect(await root.read(rolloutPath)).toMatchObject({ state: 'halted', halt: { host: 'crashed' } });
+  expect(await readStartingVersions()).toEqual({ 'secret/shop/api': 1 });
+});
+
 test('machines that have gone do not make a halt undo a change that most running hosts have', async () => {
   const [a, b, c] = await Promise.all([addAgent('a'), addAgent('b'), addAgent('c')]);
   for (const name of ['gone-1', 'gone-2']) await (await addAgent(name)).stop();
