@@ -126,6 +126,9 @@ export class Rollout {
     if (isInTrial && request.result === 'running' && !isWithdrawn(this.context, this.#last))
       return { revision: this.#last, isTrial: true };
     if (isInTrial && request.result === 'failed') this.#halt(host, request.error);
+    // A reboot clears the agent's state. The revision may have crashed the machine.
+    if (this.updating.includes(host) && request.revision === '' && request.trial === '')
+      this.#halt(host, 'it lost its state during its trial, as in a reboot');
     if (isInTrial && request.result === 'passed') await this.#pass(group, listHosts);
     const isBusy = request.trial !== '' && request.result !== 'passed';
     const held = this.#findHeld(request.revision);
