@@ -294,4 +294,16 @@ export const mutants: readonly MutantRow[] = [
     'enrollment/removed-early',
     ['/enrollment/silent-hosts.ts', 'isLate || isRolledBack ? 0 : check.streak', 'check.streak'],
   ],
+  [
+    'reboot-excuses-trial',
+    'enrollment',
+    'enrollment/scale-in',
+    ['/rollouts/rollout.ts', "request.revision === '' && request.trial === ''", 'false'],
+  ],
+  [
+    'late-stop-excuses-trial',
+    'enrollment',
+    'enrollment/scale-in',
+    ['/rollouts/rollout.ts', 'stored.contactMs - takenMs >= slotTimeoutMs', 'false'],
+  ],
 ];

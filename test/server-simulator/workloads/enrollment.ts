@@ -2,7 +2,8 @@
 // A removal by hand keeps it out until it is allowed, even across a restore. A new enrollment ends the earlier one.
 // A contained machine can neither log in nor enroll, and the status lists its host's uses, even after the removal.
 // A silent host is removed, but not within ten minutes of a gap in time or a restore.
-// A machine that disappears during its trial halts a rollout, unless its agent has stopped and a host has passed.
+// A machine that disappears or reboots during its trial halts a rollout, unless its agent has stopped before the
+// timeout and a host has passed.
 import type { JsonObject } from '@lockstep/contract/json';
 import type { HostCredentials, HostList } from '@lockstep/reports/service-reports';
 import type { RolloutAssignment } from '@lockstep/reports/rollout-reports';
@@ -99,7 +100,7 @@ export const workload: Workload = {
           const definition = { owner: 'scale', runs_on: { hosts: 'scripted' } };
           await write(path, definition);
           const passedCount = random.below(3);
-          const stops = random.chance(0.5);
+          const ending = random.pick(['stop', 'late-stop', 'reboot', 'silence'] as const);
           const services = [{ name: `scale-${id}`, version: 1, ready: false, error: 'the agent has stopped' }];
           const hosts = [];
           for (let index = 0; index <= passedCount; index++) {
@@ -112,13 +113,20 @@ export const workload: Workload = {
           await write(path, { ...definition, replace_credentials: true });
           for (const [index, { token, ask, revision }] of hosts.entries()) {
             const trial = await ask({ revision });
-            if (index < passedCount) await ask({ revision: trial, trial, result: 'passed' });
-            else if (stops) await write('sys/hosts/self', { agent_version: '1', services }, { token });
+            if (index < passedCount) {
+              await ask({ revision: trial, trial, result: 'passed' });
+              continue;
+            }
+            if (ending === 'late-stop') await settle(6 * minuteMs);
+            if (ending === 'stop' || ending === 'late-stop')
+              await write('sys/hosts/self', { agent_version: '1', services }, { token });
+            if (ending === 'reboot') await ask({});
           }
           await settle(6 * minuteMs);
           const { state } = (await read<RolloutStatus>(`${path}/rollout`)).data;
-          const isExcused = stops && passedCount > 0;
-          if ((state === 'halted') === isExcused) fail('enrollment/scale-in', `${state} after ${passedCount}`);
+          const isExcused = ending === 'stop' && passedCount > 0;
+          if ((state === 'halted') === isExcused)
+            fail('enrollment/scale-in', `${state} after ${passedCount} passes and a ${ending}`);
           await world.remove(path);
         },
         silenceMachine: async (random, id) => {
