@@ -2,7 +2,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RolloutAssignment } from '@lockstep/reports/rollout-reports';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
@@ -269,4 +269,18 @@ test('a dry run of a removal mentions the bar, and host allow names a command th
   expect(await print('host remove --dry-run first')).toContain('The removal bars first');
   expect(await print('host remove --dry-run invited')).not.toContain('bars');
   expect(await print('host allow --group web first')).toContain('lockstep contain status');
+});
+
+describe('known limits', () => {
+  // See "Limits" in docs/design/rollouts.md.
+  test.fails('a machine that was scaled in during its trial halts nothing when it enrolls again', async () => {
+    const [a, gone] = await Promise.all([addAgent('a'), addAgent('gone')]);
+    await writeSecret('two');
+    await a.runTrial('passed');
+    await gone.takeSlot();
+    await gone.stop();
+    await waitUntilSilent('gone', 301_000);
+    await addAgent('gone');
+    expect(await root.read(rolloutPath, 'data.state')).not.toBe('halted');
+  });
 });
