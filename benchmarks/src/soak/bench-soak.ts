@@ -39,7 +39,7 @@ export const soakBenchmark: Benchmark = {
               certificates that expire, and a backup runs each minute. Each round replaces ten services and two hosts,
               rolls out a secret, and issues database accounts that expire
     --minutes 60      duration
-    --rate 200        requests a second
+    --rate 350        requests a second. At 200, the Raft log needs more than half an hour to reach its retained size
     --rounds 3        rounds in each minute
     --snapshots DIR   let SIGURG make a node write a heap snapshot to DIR
 `,
@@ -49,7 +49,7 @@ export const soakBenchmark: Benchmark = {
       {
         minutes: args.count('minutes', 60, 24 * 60),
         roundsPerMinute: args.count('rounds', 3, 60),
-        perSecond: args.count('rate', 200, 100_000),
+        perSecond: args.count('rate', 350, 100_000),
         snapshotFolder: args.has('snapshots') ? resolve(args.text('snapshots', '')) : undefined,
       },
       report,
