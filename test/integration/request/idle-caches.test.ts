@@ -1,5 +1,6 @@
 import { NamespaceId, TimeMs } from '@lockstep/contract/ids';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
+import { ResultCache } from '@lockstep/server/features/workloads/delivery/result-cache';
 import { createRequesterCall } from '@lockstep/server/request/nested-requests';
 import { cacheEvictionIntervalMs } from '@lockstep/server/limits';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
@@ -28,6 +29,21 @@ test('a node evicts the cached values and ACLs that it no longer uses, and keeps
   expect(readValue('idle')).toEqual(idleValue);
   expect.soft(readValue('idle')).not.toBe(idleValue);
   expect.soft(compile('deleted')).not.toBe(idleAcl);
+});
+
+test('a node evicts the results of deliveries that it no longer uses, and keeps the others', async () => {
+  const node = await startTestNode();
+  onTestFinished(() => node.close());
+  const cache = new ResultCache(node.runtime);
+  const getResult = (key: string) => cache.get(key, () => ({ isReusable: true }));
+  const idle = getResult('idle');
+  const used = getResult('used');
+  for (let round = 0; round < 2; round++) {
+    node.advance(cacheEvictionIntervalMs);
+    await node.data('GET', 'auth/token/lookup-self');
+    expect(getResult('used')).toBe(used);
+  }
+  expect(getResult('idle')).not.toBe(idle);
 });
 
 test('an idle issuer keeps its CRL, which can have a million entries', async () => {
