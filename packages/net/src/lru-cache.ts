@@ -1,7 +1,7 @@
 import { LRUCache } from 'lru-cache';
 
 /** `get` and `set` mark an entry as used, and `peek` does not. */
-export type LruCache<V extends {}> = Pick<LRUCache<string, V>, 'clear' | 'delete' | 'get' | 'peek' | 'set'>;
+export type LruCache<V extends {}> = Pick<LRUCache<string, V>, 'clear' | 'delete' | 'entries' | 'get' | 'peek' | 'set'>;
 
 /**
  * Returns a cache that evicts its least recently used entry when it exceeds `entriesMax`, a positive integer.

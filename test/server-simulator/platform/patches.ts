@@ -30,6 +30,12 @@ patchSources([
   },
   // Apply yields within ordinary entries, so that unfinished ones meet faults.
   { module: '/server/src/limits.ts', from: '20 * applyWorkPerMs', to: '200' },
+  // A run is too short for the real interval, and evictions must meet deliveries and faults.
+  {
+    module: '/server/src/limits.ts',
+    from: 'cacheEvictionIntervalMs: number = 10 * 60_000',
+    to: 'cacheEvictionIntervalMs = 15_000',
+  },
   // A database in memory has no files to verify.
   {
     module: '/log/scan-leveldb.ts',

@@ -87,6 +87,12 @@ export interface RuntimeOptions {
   readonly logFault: (error: unknown, request: Pick<ApiRequest, 'requestId'>) => void;
 }
 
+/** A cache whose entries would otherwise outlast the objects that they describe. */
+interface IdleEvictingCache {
+  /** Evicts the entries that were not used since the previous call. */
+  evictIdle(): void;
+}
+
 /** Where the reads and the proposals of the running code are recorded. */
 interface Tracking {
   reads: ReadSet | undefined;
@@ -142,6 +148,7 @@ export class Runtime implements Authorizer, EngineRunner {
   #isStepDelayed = false;
   /** Log time of the next eviction of idle cache entries. */
   #nextEvictionMs = 0;
+  readonly #caches: IdleEvictingCache[] = [this.acls];
 
   constructor(options: RuntimeOptions) {
     this.scheduler = options.scheduler;
@@ -249,12 +256,17 @@ export class Runtime implements Authorizer, EngineRunner {
     return this.#options.state.restored?.index ?? 0;
   }
 
+  /** Makes the runtime evict the idle entries of a cache, at most once in each `cacheEvictionIntervalMs`. */
+  addCache(cache: IdleEvictingCache): void {
+    this.#caches.push(cache);
+  }
+
   async confirmRead(deadline: number): Promise<TimeMs> {
     const read = await this.withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
     this.#logTimeBaseMs = read.timeMs - performance.now();
     if (read.timeMs >= this.#nextEvictionMs) {
       this.#nextEvictionMs = read.timeMs + cacheEvictionIntervalMs;
-      this.acls.evictIdle();
+      for (const cache of this.#caches) cache.evictIdle();
       this.#options.state.evictIdlePlaintext();
       // A sealed node cannot read the mount tables. The next eviction tries again.
       this.#options.resources.close((mount) => isMountRemoved(this, mount)).catch(() => undefined);

@@ -26,7 +26,12 @@ interface Dependency {
   confirmedIndex: number;
 }
 
-type StateSource = Pick<Runtime, 'state' | 'observeReads' | 'appliedIndex' | 'restoredIndex'>;
+interface KeptResult<T> extends Computed<T> {
+  /** True if the result was not used since the last call of `evictIdle`. */
+  isIdle: boolean;
+}
+
+type StateSource = Pick<Runtime, 'state' | 'observeReads' | 'appliedIndex' | 'restoredIndex' | 'addCache'>;
 
 /**
  * Keeps the result of a computation while every key that it has read is unchanged. Each use of a result compares the
@@ -34,12 +39,13 @@ type StateSource = Pick<Runtime, 'state' | 'observeReads' | 'appliedIndex' | 're
  */
 export class ResultCache<T extends Cacheable> {
   readonly #runtime: StateSource;
-  readonly #results: LruCache<Computed<T>> = createLruCache(cachedResultsMax);
+  readonly #results: LruCache<KeptResult<T>> = createLruCache(cachedResultsMax);
   /** The results depend mostly on the same keys. Sharing those saves most of the memory and of the comparisons. */
   readonly #dependencies: LruCache<Dependency> = createLruCache(cachedDependenciesMax);
 
   constructor(runtime: StateSource) {
     this.#runtime = runtime;
+    runtime.addCache(this);
   }
 
   /**
@@ -50,12 +56,15 @@ export class ResultCache<T extends Cacheable> {
    */
   get(key: string, compute: () => T): Computed<T> {
     const kept = this.#results.get(key);
-    if (kept !== undefined && this.isCurrent(kept)) return kept;
+    if (kept !== undefined && this.isCurrent(kept)) {
+      kept.isIdle = false;
+      return kept;
+    }
     this.#results.delete(key);
     const reads = new ReadSet();
     const value = this.#runtime.observeReads(reads, compute);
     const dependencies = reads.listVersions().map((read) => this.#share(read));
-    const computed = { value, dependencies, restoredIndex: this.#runtime.restoredIndex };
+    const computed = { value, dependencies, restoredIndex: this.#runtime.restoredIndex, isIdle: false };
     if (value.isReusable && dependencies.length <= dependenciesPerResultMax) this.#results.set(key, computed);
     return computed;
   }
@@ -71,6 +80,16 @@ export class ResultCache<T extends Cacheable> {
       dependency.confirmedIndex = appliedIndex;
     }
     return true;
+  }
+
+  /** Evicts the results that were not used since the previous call, such as those of removed hosts. */
+  evictIdle(): void {
+    for (const [key, kept] of this.#results.entries()) {
+      if (kept.isIdle) this.#results.delete(key);
+      kept.isIdle = true;
+    }
+    // Each remaining result holds its own dependencies. Later results share new ones.
+    this.#dependencies.clear();
   }
 
   #share({ mount, key, version }: Omit<Dependency, 'confirmedIndex'>): Dependency {
