@@ -46,6 +46,27 @@ test('a node evicts the results of deliveries that it no longer uses, and keeps 
   expect(getResult('idle')).not.toBe(idle);
 });
 
+test('a later result shares the dependencies of the results in use, but not those of evicted ones', async () => {
+  const node = await startTestNode();
+  onTestFinished(() => node.close());
+  const cache = new ResultCache(node.runtime);
+  const getDependency = (resultKey: string, stateKey: string) =>
+    cache.get(resultKey, () => {
+      node.runtime.state(rootNamespaceMounts.policy).get(stateKey);
+      return { isReusable: true };
+    }).dependencies[0];
+  const idle = getDependency('first idle', 'idle');
+  const used = getDependency('first used', 'used');
+  for (let round = 0; round < 2; round++) {
+    await node.data('POST', 'sys/policies/acl/other', { policy: `path "${round}" { capabilities = ["read"] }` });
+    node.advance(cacheEvictionIntervalMs);
+    await node.data('GET', 'auth/token/lookup-self');
+    expect(getDependency('first used', 'used')).toBe(used);
+  }
+  expect.soft(getDependency('later used', 'used')).toBe(used);
+  expect.soft(getDependency('later idle', 'idle')).not.toBe(idle);
+});
+
 test('an idle issuer keeps its CRL, which can have a million entries', async () => {
   const node = await startTestNode();
   onTestFinished(() => node.close());
