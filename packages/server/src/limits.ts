@@ -37,7 +37,7 @@ export const requestsInFlightMax = 20_000;
 export const cachedApplyResultsMax = 1024;
 
 /**
- * A cached value, ACL or result of a delivery is evicted after one or two such intervals without a use.
+ * A cached value, ACL or authorization result is evicted after one or two such intervals without a use.
  * Otherwise, the entries of deleted tokens, hosts and services would fill the caches, which can take over 300 MB.
  */
 export const cacheEvictionIntervalMs: number = 10 * 60_000;

@@ -30,7 +30,7 @@ patchSources([
   },
   // Apply yields within ordinary entries, so that unfinished ones meet faults.
   { module: '/server/src/limits.ts', from: '20 * applyWorkPerMs', to: '200' },
-  // A run is too short for the real interval, and evictions must meet deliveries and faults.
+  // A run is too short for the real interval, and evictions must occur during deliveries and faults.
   {
     module: '/server/src/limits.ts',
     from: 'cacheEvictionIntervalMs: number = 10 * 60_000',

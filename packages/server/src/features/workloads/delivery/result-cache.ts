@@ -42,6 +42,8 @@ export class ResultCache<T extends Cacheable> {
   readonly #results: LruCache<KeptResult<T>> = createLruCache(cachedResultsMax);
   /** The results depend mostly on the same keys. Sharing those saves most of the memory and of the comparisons. */
   readonly #dependencies: LruCache<Dependency> = createLruCache(cachedDependenciesMax);
+  /** The applied index at the last call of `evictIdle`. */
+  #evictionIndex = 0;
 
   constructor(runtime: StateSource) {
     this.#runtime = runtime;
@@ -88,8 +90,10 @@ export class ResultCache<T extends Cacheable> {
       if (kept.isIdle) this.#results.delete(key);
       kept.isIdle = true;
     }
-    // Each remaining result holds its own dependencies. Later results share new ones.
-    this.#dependencies.clear();
+    // Each use of a result confirms its dependencies, so no remaining result has one of these.
+    for (const [id, { confirmedIndex }] of this.#dependencies.entries())
+      if (confirmedIndex < this.#evictionIndex) this.#dependencies.delete(id);
+    this.#evictionIndex = this.#runtime.appliedIndex;
   }
 
   #share({ mount, key, version }: Omit<Dependency, 'confirmedIndex'>): Dependency {
