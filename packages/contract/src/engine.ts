@@ -49,6 +49,7 @@ import type {
   RouteAuthorizationMembers,
   RouteLoadMembers,
   RouteProtocolMembers,
+  StoredSecrets,
 } from './route-members.ts';
 
 /**
@@ -453,7 +454,9 @@ export type LockExemption = 'revocation' | 'unlock';
 
 /** The declaration of a {@link Route}. Its `fields` determine the handler's input type. Flags default to false. */
 export interface RouteDefinition<Fact, S extends Fields>
-  extends Partial<Omit<Route<Fact>, 'authorizedAs' | 'exists' | 'findLoginRole' | 'revalidate' | 'handle'>> {
+  extends Partial<
+    Omit<Route<Fact>, 'authorizedAs' | 'exists' | 'findLoginRole' | 'revalidate' | 'storedSecrets' | 'handle'>
+  > {
   readonly operation: Operation;
   readonly path: string;
   readonly summary: string;
@@ -462,6 +465,7 @@ export interface RouteDefinition<Fact, S extends Fields>
   readonly exists?: (call: Call, fields: FieldValues<S>) => boolean;
   readonly findLoginRole?: (state: ReadableState, fields: Partial<FieldValues<S>>) => string;
   readonly revalidate?: (call: Call, fields: FieldValues<S>) => Validator;
+  readonly storedSecrets?: (call: Call, fields: FieldValues<S>) => StoredSecrets;
   readonly handle: (call: Call, fields: FieldValues<S>) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
@@ -500,6 +504,7 @@ export function createRouteFactory<Fact>(): RouteFactory<DefineRoute<Fact>> {
     exists: definition.exists,
     findLoginRole: definition.findLoginRole,
     revalidate: definition.revalidate,
+    storedSecrets: definition.storedSecrets,
     needsMainThread: definition.needsMainThread ?? false,
     needsSudo: definition.needsSudo ?? false,
     isPublic: definition.isPublic ?? false,

@@ -56,10 +56,21 @@ export interface RouteProtocolMembers {
    */
   readonly revalidate: ((call: Call, fields: never) => Validator) | undefined;
   /**
+   * Returns what the target of a write holds in the fields that no read returns. `lockstep apply` compares a declared
+   * value with it if the hash of the last declaration does not decide. The values never leave the node.
+   */
+  readonly storedSecrets?: ((call: Call, fields: never) => StoredSecrets) | undefined;
+  /**
    * True if the route exists only to tell callers the correct path. Such routes are omitted from the API documentation.
    */
   readonly isPathHint: boolean;
 }
+
+/**
+ * By field: the stored text, which is empty if the field has no value, or a function that reports whether the request's
+ * value is the stored one. A field without an entry cannot be compared.
+ */
+export type StoredSecrets = { readonly [field: string]: string | (() => boolean | Promise<boolean>) | undefined };
 
 /** The members of a `Route` that say how it is audited. */
 export interface RouteAuditMembers {

@@ -42,8 +42,7 @@ type RootConfigRequest = FieldValues<typeof rootConfigFields>;
 function writeRootConfig(call: Call, fields: RootConfigRequest): Decision<AwssecretsFact> {
   const before = getRootConfig(call.state);
   const currentId = before.keys.current?.id ?? '';
-  // Terraform and a cluster file send their key again, although a rotation has deleted it.
-  const isRetired = fields.access_key === before.writtenKeyId && before.writtenKeyId !== currentId;
+  const isRetired = namesRetiredKey(before, fields);
   const request = isRetired ? { ...fields, access_key: undefined, secret_key: undefined } : fields;
   const template = fields.username_template ?? before.usernameTemplate;
   const config: WithKeys<RootConfig> = {
@@ -67,6 +66,11 @@ function writeRootConfig(call: Call, fields: RootConfigRequest): Decision<Awssec
     ...(isRetired ? [`access_key ${before.writtenKeyId} has been rotated, so the mount keeps ${currentId}`] : []),
   ];
   return { facts: [{ type: 'rootConfigWritten', ...config }], reply: warnings.length > 0 ? { warnings } : {} };
+}
+
+/** Terraform and a cluster file send their key again, although a rotation has deleted it. */
+function namesRetiredKey({ keys, writtenKeyId }: WithKeys<RootConfig>, fields: RootConfigRequest): boolean {
+  return fields.access_key === writtenKeyId && writtenKeyId !== (keys.current?.id ?? '');
 }
 
 function updateKey(
@@ -163,6 +167,13 @@ export const rootConfigRoutes: readonly Route<AwssecretsFact>[] = [
       common: ['access_key', 'secret_key', 'region'],
       indicators: { secret_key: 'access_key' },
       actions: [{ title: 'Rotate the key', method: 'POST', path: 'config/rotate-root' }],
+    },
+    storedSecrets: ({ state }, fields) => {
+      const config = getRootConfig(state);
+      // A write ignores the secret of a retired key.
+      return {
+        secret_key: namesRetiredKey(config, fields) ? () => true : (config.keys.current?.secret.revealText() ?? ''),
+      };
     },
     handle: writeRootConfig,
   }),

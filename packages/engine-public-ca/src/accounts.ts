@@ -64,6 +64,10 @@ export const accountRoutes: readonly Route<PubliccaFact>[] = [
     rejectsUnknownFields: true,
     form: { noun: 'account', update: 'merge', common: ['directory_url', 'agree_to_terms', 'email'] },
     exists: (call, { name }) => findAccount(call.state, name) !== undefined,
+    storedSecrets: ({ state }, { name, eab_hmac_key: key = '' }) => ({
+      eab_hmac_key: () =>
+        findAccount(state, name)?.eabHmacKey.equals(new Secret(Buffer.from(key, 'base64url'))) === true,
+    }),
     handle: writeAccount,
   }),
   route.harmless({

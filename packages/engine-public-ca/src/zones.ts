@@ -106,6 +106,10 @@ export const zoneRoutes: readonly Route<PubliccaFact>[] = [
     rejectsUnknownFields: true,
     form: { noun: 'zone', update: 'merge', common: ['provider', 'server', 'tsig_name', 'tsig_secret'] },
     exists: (call, { name }) => findZone(call.state, name) !== undefined,
+    storedSecrets: ({ state }, { name }) => {
+      const zone = findZone(state, name);
+      return { tsig_secret: zone?.tsigSecret.reveal().toString('base64'), secret_key: zone?.secretKey.revealText() };
+    },
     handle: writeZone,
   }),
   route.harmless({

@@ -4,10 +4,11 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { type DeclaredValues, declaredValuesCodec } from './facts.generated.ts';
 
 export const declaredValuesFactVersion = 15;
+export const declaredValuesPrefix = 'declared/';
 
 /** @param path - The object's canonical path, relative to its mount. */
 export function declaredValuesKey(mountId: string, path: string): string {
-  return `declared/${mountId}/${path}`;
+  return `${declaredValuesPrefix}${mountId}/${path}`;
 }
 
 /** Returns the record of an object, or undefined if `apply` has recorded nothing for it. */

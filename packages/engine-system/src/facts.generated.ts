@@ -551,10 +551,13 @@ export interface DeclaredValue {
   readonly name: string;
   /** The HMAC in hexadecimal, or the Argon2id hash of that text in PHC format. Empty if the value is not known. */
   readonly hash: Secret;
+  /** True if a write that was not recorded, or a restore, may have replaced the value. */
+  readonly isUnconfirmed: boolean;
 }
 export const declaredValueCodec: wire.MessageCodec<DeclaredValue> = wire.message({
   name: wire.text(1),
   hash: wire.secretBytes(2),
+  isUnconfirmed: wire.bool(3),
 });
 
 /** The hashes of the write-only values that a cluster file has last declared for one object. */

@@ -26,6 +26,12 @@ export const mutants: readonly MutantRow[] = [
     ['/restore-bindings.ts', 'else await suspendRole(restore, name, folder);', ''],
   ],
   [
+    'restore-trusts-outdated-hash',
+    'declared-values,ended-credentials',
+    'declared-values/restore',
+    ['/declared-values/restore.ts', 'if (!restore.isRelated) return;', 'return;'],
+  ],
+  [
     'restore-revives-batch-token',
     'ended-credentials',
     'revoked-works/ended-batch-token',

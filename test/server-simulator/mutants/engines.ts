@@ -15,6 +15,12 @@ export const mutants: readonly MutantRow[] = [
     ['/request/steps/commit/delete-declared-values.ts', "route.operation !== 'delete'", "route.operation !== 'patch'"],
   ],
   [
+    'unconfirmed-hash-trusted',
+    'declared-values',
+    'declared-values/compare',
+    ['/declared-values/compare-value.ts', "last.isUnconfirmed ? 'unknown' : 'same'", "'same'"],
+  ],
+  [
     'trim-deletes-minimum-version',
     'transit',
     'transit/decryption',

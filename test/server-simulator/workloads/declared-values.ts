@@ -1,10 +1,12 @@
 // Invariant: a comparison of a declared value reports the last recorded value of that object, and nothing after the
-// object's deletion. `retention` checks that no hash outlives its mount, and `secrecy` that no value is stored.
+// object's deletion. It says `same` neither for an unconfirmed hash, nor for one that a restore has brought back.
+// `retention` checks that no hash outlives its mount, and `secrecy` that no value is stored.
 import { Register } from '../register.ts';
 import type { Workload } from '../workload.ts';
 
 const paths = ['declared/a', 'declared/b'];
 const values = ['declared-value-one', 'declared-value-two'];
+const unconfirmed = 'unconfirmed';
 
 export const workload: Workload = {
   setUp: async (world) => {
@@ -18,11 +20,15 @@ export const workload: Workload = {
         'sys/declared-values/compare',
         toRequest(path, value),
       );
-      const expected: readonly string[] = recorded.listPossible(response).map((one) => {
-        if (one === undefined) return 'unknown';
-        return one === value ? 'same' : 'changed';
+      const isRestored = world.rollbacks.some((one) => one.kind === 'restore' && !recorded.isRewritten(one, response));
+      const expected: string[] = recorded.listPossible(response).flatMap((one) => {
+        if (one === unconfirmed || isRestored) return ['unknown', 'changed', ...(one === value ? ['same'] : [])];
+        if (one === undefined) return ['unknown'];
+        return [one === value ? 'same' : 'changed'];
       });
       const { pin } = response.data.fields;
+      if (pin === 'same' && !recorded.keepAcrossRestores().listPossible(response).includes(value))
+        world.fail('declared-values/restore', `${path} is the same, although another value was declared since`);
       if (!expected.includes(pin))
         world.fail('declared-values/compare', `${path} is ${pin}, not ${expected.join(' or ')}`);
     };
@@ -33,6 +39,11 @@ export const workload: Workload = {
           const { path, recorded } = random.pick(objects);
           const value = random.pick(values);
           await recorded.write(value, () => world.call('write', 'sys/declared-values/record', toRequest(path, value)));
+        },
+        unconfirm: async (random) => {
+          const { path, recorded } = random.pick(objects);
+          const request = { path, data: { pin: '' }, other_fields: 'unconfirm' };
+          await recorded.write(unconfirmed, () => world.call('write', 'sys/declared-values/record', request));
         },
         delete: async (random) => {
           const { path, recorded } = random.pick(objects);

@@ -4,13 +4,14 @@ import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { formatTokenSettingsWithLegacyNames } from '../roles/legacy-token-fields.ts';
 import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles } from './find-role.ts';
+import { replyWithRole } from '../roles/restore-bindings.ts';
 
 interface RoleNameFields {
   readonly role_name: string;
 }
 
 export function readRole(call: Call, { role_name }: RoleNameFields): Decision<AppRoleFact> {
-  return { reply: { data: formatRole(appRoles.require(call.state, role_name)) } };
+  return replyWithRole(call, role_name, formatRole(appRoles.require(call.state, role_name)));
 }
 
 /** Reads selected fields of a role, for the per-field endpoints. */

@@ -50,6 +50,7 @@ export const clientConfigRoutes: readonly Route<AwsFact>[] = [
     fields: clientConfigFields,
     exists: (call) => call.state.get(clientConfigKey) !== undefined,
     form: { update: 'merge', common: ['iam_server_id_header_value', 'access_key', 'secret_key'] },
+    storedSecrets: ({ state }) => ({ secret_key: getClientConfig(state).secretKey.revealText() }),
     handle: writeClientConfig,
   }),
   route.harmless({

@@ -20,6 +20,7 @@ import { isWildcardArn } from './bound-principals.ts';
 import { type AwsFact, type AwsRole, awsRoleCodec } from './facts.generated.ts';
 import { lookUpPrincipal } from './iam-lookup.ts';
 import { arnLengthMax, concurrentLookupsMax, principalsPerRoleMax } from './limits.ts';
+import { replyWithRole } from '../roles/restore-bindings.ts';
 
 export const awsRoles: RoleReader<AwsRole> = createRoleReader(awsRoleCodec);
 
@@ -86,7 +87,7 @@ export const roleRoutes: readonly Route<AwsFact>[] = [
     path: 'role/:role',
     summary: 'Read a role',
     fields: nameFields,
-    handle: (call, { role }) => ({ reply: { data: formatRole(awsRoles.require(call.state, role)) } }),
+    handle: (call, { role }) => replyWithRole(call, role, formatRole(awsRoles.require(call.state, role))),
   }),
   route.reviewed({
     operation: 'delete',

@@ -13,6 +13,7 @@ import { type GithubConfig, githubConfigCodec, type GithubFact } from './facts.g
 import { fetchOrganizationId } from './github-api.ts';
 import { configStorageKey } from './keys.ts';
 import { nameLengthMax, valueLengthMax } from './limits.ts';
+import { replyWithSoleConfig } from '../roles/restore-bindings.ts';
 
 const configFields = {
   organization: textField({ description: 'The organization that users must belong to', max: nameLengthMax }),
@@ -90,5 +91,5 @@ function readConfig(call: Call): Decision<GithubFact> {
     base_url: config.baseUrl,
     ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(config.tokenSettings), config.legacyFieldNames),
   };
-  return { reply: { data } };
+  return replyWithSoleConfig(call, data);
 }

@@ -100,6 +100,7 @@ export const configRoutes: readonly Route<JwtFact>[] = [
       common: ['oidc_discovery_url', 'oidc_client_id', 'oidc_client_secret', 'default_role'],
       indicators: { oidc_client_secret: 'oidc_client_id' },
     },
+    storedSecrets: (call) => ({ oidc_client_secret: findConfig(call)?.clientSecret }),
     handle: writeConfig,
   }),
   route.harmless({

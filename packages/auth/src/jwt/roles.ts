@@ -21,6 +21,7 @@ import { isNarrower } from './narrower-role.ts';
 import { validatePolicyTemplates } from './policy-names.ts';
 import { formatLeeway, roleFields, disabledLeewayValue } from './role-fields.ts';
 import { requireRoleBinding } from './role-binding.ts';
+import { replyWithRole } from '../roles/restore-bindings.ts';
 
 export const jwtRoles: RoleReader<JwtRole> = createRoleReader(jwtRoleCodec);
 
@@ -58,7 +59,7 @@ export const roleRoutes: readonly Route<JwtFact>[] = [
     path: 'role/:name',
     summary: 'Read a role',
     fields: nameFields,
-    handle: (call, { name }) => ({ reply: { data: formatRole(jwtRoles.require(call.state, name)) } }),
+    handle: (call, { name }) => replyWithRole(call, name, formatRole(jwtRoles.require(call.state, name))),
   }),
   route.reviewed({
     operation: 'delete',

@@ -77,6 +77,10 @@ export const configRoutes: readonly Route<KubernetesFact>[] = [
     summary: 'Configure the API server connection; optional when running in a pod',
     fields: configFields,
     form: { common: ['kubernetes_host', 'kubernetes_ca_cert', 'token_reviewer_jwt'] },
+    storedSecrets: ({ state }) => {
+      const stored = state.get(configStorageKey);
+      return { token_reviewer_jwt: stored && decodeConfig(stored).reviewerToken };
+    },
     handle: writeConfig,
   }),
   route.harmless({

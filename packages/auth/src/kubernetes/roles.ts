@@ -18,6 +18,7 @@ import { type KubernetesFact, type KubernetesRole, kubernetesRoleCodec } from '.
 import { boundNamesPerRoleMax, labelSelectorLengthMax } from './limits.ts';
 import { parseLabelSelector } from './namespace-selector.ts';
 import { shouldUseDefaultAudiences } from './audience.ts';
+import { replyWithRole } from '../roles/restore-bindings.ts';
 
 export const kubernetesRoles: RoleReader<KubernetesRole> = createRoleReader(kubernetesRoleCodec);
 
@@ -77,7 +78,7 @@ export const roleRoutes: readonly Route<KubernetesFact>[] = [
     path: 'role/:name',
     summary: 'Read a role',
     fields: nameFields,
-    handle: (call, { name }) => ({ reply: { data: formatRole(kubernetesRoles.require(call.state, name)) } }),
+    handle: (call, { name }) => replyWithRole(call, name, formatRole(kubernetesRoles.require(call.state, name))),
   }),
   route.reviewed({
     operation: 'delete',

@@ -10,6 +10,7 @@ import { type LdapConfig, ldapConfigCodec, type LdapFact } from './facts.generat
 import { validateFilterTemplate } from './filter.ts';
 import { configStorageKey } from './keys.ts';
 import { permitsPlaintext, readAllowPlaintext, storeAllowPlaintext } from './plaintext.ts';
+import { replyWithSoleConfig } from '../roles/restore-bindings.ts';
 
 const decode = memoizeParser((bytes) => ldapConfigCodec.decode(bytes));
 
@@ -134,5 +135,5 @@ export function readConfig(call: Call): Decision<LdapFact> {
     username_as_alias: config.usernameAsAlias,
     ...formatTokenSettings(parseStoredTokenSettings(config.tokenSettings)),
   };
-  return { reply: { data } };
+  return replyWithSoleConfig(call, data);
 }

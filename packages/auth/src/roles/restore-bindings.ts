@@ -1,7 +1,8 @@
 // The restore rule of the auth methods that store no credential. Their roles and configurations say who may log in, so
 // those bindings take the place of a password: a restore admits no client that the running cluster refuses.
 import { isDeepStrictEqual } from 'node:util';
-import type { Call } from '@lockstep/contract/engine';
+import type { Call, Reply } from '@lockstep/contract/engine';
+import type { JsonObject } from '@lockstep/contract/json';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { MountRestore } from '@lockstep/contract/restore-rule';
@@ -137,8 +138,26 @@ export function requireUnsuspended({ state, mount }: Pick<Call, 'state' | 'mount
   throw new LoginFailedError('denied', message, message);
 }
 
+/** Returns the reply to a read of a role. It has `suspended` only while that is true, because Vault lacks the field. */
+export function replyWithRole(
+  { state }: Pick<Call, 'state'>,
+  name: string,
+  data: JsonObject,
+): { readonly reply: Reply } {
+  return replyWithRecord(state, roleStorageKey(name), data);
+}
+
+/** Like {@link replyWithRole}, for the `config` of a method without roles. */
+export function replyWithSoleConfig({ state }: Pick<Call, 'state'>, data: JsonObject): { readonly reply: Reply } {
+  return replyWithRecord(state, configKey, data);
+}
+
+function replyWithRecord(state: ReadableState, key: string, data: JsonObject): { readonly reply: Reply } {
+  return { reply: { data: isSuspended(state, key) ? { ...data, suspended: true } : data } };
+}
+
 /**
- * Lists suspended roles for `lockstep doctor`, because a read does not show the suspension.
+ * Lists suspended roles for `lockstep doctor`.
  *
  * @param folder - The start of a role's API path.
  */

@@ -18,6 +18,7 @@ import { type Role, roleCodec, type SpiffeauthFact } from './facts.generated.ts'
 import { roleChangeMarkerStorageKey } from './keys.ts';
 import { patternLengthMax, patternsPerRoleMax, rolesPerMountMax } from './limits.ts';
 import { comparePatterns, matchesPattern, normalizePattern, validatePattern } from './workload-patterns.ts';
+import { replyWithRole } from '../roles/restore-bindings.ts';
 
 export const spiffeRoles: RoleReader<Role> = createRoleReader(roleCodec);
 
@@ -90,7 +91,7 @@ export const roleRoutes: readonly Route<SpiffeauthFact>[] = [
     path: 'role/:name',
     summary: 'Read a role',
     fields: nameFields,
-    handle: (call, { name }) => ({ reply: { data: formatRole(spiffeRoles.require(call.state, name)) } }),
+    handle: (call, { name }) => replyWithRole(call, name, formatRole(spiffeRoles.require(call.state, name))),
   }),
   route.reviewed({
     operation: 'delete',

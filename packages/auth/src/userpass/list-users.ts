@@ -4,8 +4,7 @@ import { filterYielding } from '@lockstep/contract/work-budget';
 import { listNames } from '../roles/list-names.ts';
 import { rolePrefix } from '../roles/role-name.ts';
 import type { UserpassFact } from './facts.generated.ts';
-import { dummyHash } from './log-in.ts';
-import { users } from './users.ts';
+import { dummyHash, users } from './users.ts';
 
 /** Lists a page of users. `key_info` has only those whom a restore has returned without a password. */
 export async function listUsers(call: Call, page: PageRequest): Promise<Decision<UserpassFact>> {

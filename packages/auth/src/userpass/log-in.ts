@@ -11,16 +11,10 @@ import {
 import { validateChosenPassword } from '../roles/chosen-password.ts';
 import type { User, UserpassFact } from './facts.generated.ts';
 import { passwordBytesMax } from './limits.ts';
-import { generateUid, users } from './users.ts';
+import { dummyHash, generateUid, users } from './users.ts';
 import { hashPasswordInWorker, verifyPasswordInWorker } from '../roles/password-worker.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { buildLoginPayload } from './login-source.ts';
-
-/**
- * A hash that no password matches. It is checked if the user does not exist, so that response time does not reveal
- * which users exist.
- */
-export const dummyHash: string = `$argon2id$v=19$m=19456,t=2,p=1$${'A'.repeat(22)}$${'A'.repeat(43)}`;
 
 /**
  * Logs in with a password. A wrong password, an unknown user and a locked-out user all get the same error. Failures are

@@ -3,8 +3,7 @@ import type { MountRestore } from '@lockstep/contract/restore-rule';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { rolePrefix } from '../roles/role-name.ts';
 import type { UserpassFact } from './facts.generated.ts';
-import { dummyHash } from './log-in.ts';
-import { users } from './users.ts';
+import { dummyHash, users } from './users.ts';
 
 /** Each user keeps her current password. One who was deleted returns with a hash that no password matches. */
 export async function restoreUserpassMount(restore: MountRestore<Call, UserpassFact>): Promise<void> {

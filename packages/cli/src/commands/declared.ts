@@ -19,8 +19,10 @@ import {
   applyPlanStep,
   buildPlan,
   getFullPath,
+  listUncomparedFields,
+  type Plan,
   type PlanStep,
-  recordUncomparedFields,
+  recordUnchangedResources,
   requireResolvedValues,
   requirePossibleSteps,
 } from '../declarative/plan.ts';
@@ -41,6 +43,7 @@ interface FileOptions extends ClusterFileOptions {
   readonly prune?: boolean;
   readonly acceptLoss?: readonly string[];
   readonly rewrite?: readonly string[];
+  readonly keepValues?: boolean;
 }
 
 interface ApplyOptions extends FileOptions {
@@ -71,8 +74,9 @@ export function buildClusterFileCommands(createSession: SessionFactory): readonl
       async (options: FileOptions, self: Command) => {
         const session = connect(self);
         await runCheck(session.exitWith, async () => {
-          const { steps, kept, warnings } = await showPlan(session, options, 'drift');
-          return steps.length + kept.length + warnings.length > 0 ? 'found' : 'none';
+          const plan = await showPlan(session, options, 'drift');
+          const { steps, kept, warnings } = plan;
+          return steps.length + kept.length + warnings.length + listUndecided(plan).length > 0 ? 'found' : 'none';
         });
       },
     ),
@@ -86,10 +90,11 @@ export function buildClusterFileCommands(createSession: SessionFactory): readonl
         requirePossibleSteps(steps);
         await approvePlan(session, plan, options);
         const applied = await applyPlanSteps(session, steps);
-        await recordUncomparedFields(session.api, plan);
+        await recordUnchangedResources(session.api, plan);
         await warnAboutMissingSecrets(session, applied);
         await verifyChanges(session, applied);
         requireNoKeptGrants(kept);
+        requireDecidedValues(plan);
       }),
     command('export', 'print the current configuration as a cluster file, without secrets', [
       'lockstep export > cluster.yaml',
@@ -145,19 +150,24 @@ function createFileCommand(name: string, summary: string): Command {
       '--rewrite <path>',
       "write this resource's passwords and other write-only fields even if their declaration is unchanged; can be repeated",
       collectRepeatedOption,
+    )
+    .option(
+      '--keep-values',
+      "keep the cluster's value of each write-only field that cannot be compared, until its declaration next changes",
     );
 }
 
 /** Builds and prints the plan for the files. */
 async function showPlan(
   session: CommandSession,
-  { verbose = false, prune, acceptLoss: acceptedLosses = [], rewrite = [], ...files }: FileOptions,
+  { verbose = false, prune, acceptLoss: acceptedLosses = [], rewrite = [], keepValues = false, ...files }: FileOptions,
   purpose: 'plan' | 'drift' | 'apply',
 ): Promise<ReviewedPlan> {
   const { api, terminal } = session;
   if (acceptedLosses.length > 0 && prune !== true) throw createLocalError('--accept-loss requires --prune');
   const read = purpose === 'apply' ? readClusterFileForApply : readClusterFileForPlan;
-  const declared = markRewritten(read(listClusterFiles(files), terminal.environment), rewrite);
+  const resources = read(listClusterFiles(files), terminal.environment);
+  const declared = markRewritten(resources, rewrite).map((resource) => ({ ...resource, keepsValues: keepValues }));
   await requireCurrentNamespace(api);
   const built = await buildPlan(api, declared, prune === true ? { acceptedLosses } : undefined);
   if (purpose === 'apply') requireResolvedValues(built.steps);
@@ -217,6 +227,25 @@ function requireNoKeptGrants(kept: readonly KeptResource[]): void {
     `--prune kept ${formatCount(paths.length, 'undeclared resource')} that can grant policies, such as ${paths[0]}`,
     'Everything else was applied. The plan marks each with ? and gives the reason. Declare it, or delete it.\n' +
       'To leave a namespace unchecked, give it prune: false.',
+  );
+}
+
+/** Returns each resource with the write-only fields for which the user must choose between the file and the cluster. */
+function listUndecided(plan: Plan): readonly string[] {
+  return listUncomparedFields(plan)
+    .filter(({ reason }) => reason === 'unknown')
+    .map(({ declared, fields }) => formatPrintable(`${getFullPath(declared)}: ${fields.join(', ')}`));
+}
+
+/** Throws if the cluster may lack a declared value, so that `apply` never succeeds with a wrong one. */
+function requireDecidedValues(plan: Plan): void {
+  const undecided = listUndecided(plan);
+  if (undecided.length === 0) return;
+  throw new CliError(
+    remoteErrorExitCode,
+    `${formatCount(undecided.length, 'resource')} may lack a declared value, such as ${undecided[0]}`,
+    'Everything else was applied. Run apply once more, with --rewrite PATH to write the declared values of a resource, ' +
+      "or with --keep-values to keep the cluster's.",
   );
 }
 

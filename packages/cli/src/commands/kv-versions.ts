@@ -38,7 +38,7 @@ export async function readSecretVersion(
 /** Like {@link readSecretVersion}, for a version that the client will write again. */
 export async function readVersionWithReferences(
   api: ApiClient,
-  location: KvLocation,
+  location: Pick<KvLocation, 'path'>,
   version?: number,
 ): Promise<(SecretVersion & { readonly references: References }) | undefined> {
   try {

@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type IncomingMessage, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
@@ -17,8 +19,12 @@ export interface ClusterFileHarness {
   ) => Promise<{ readonly code: number; readonly out: string; readonly err: string }>;
   /** Writes as root and returns the response's data. Throws if the write fails. */
   readonly write: (path: string, body?: JsonObject) => Promise<JsonObject>;
+  /** Starts a proxy to the node. If `intercept` returns a status, the proxy answers the request with it. */
+  readonly startProxy: (intercept: Interceptor) => Promise<AsyncDisposable & { readonly address: string }>;
   readonly close: () => Promise<void>;
 }
+
+type Interceptor = (request: IncomingMessage) => number | undefined | Promise<number | undefined>;
 
 export async function openClusterFileHarness(
   ...options: Parameters<typeof startTestNode>
@@ -46,9 +52,33 @@ export async function openClusterFileHarness(
       if (response.status >= 300) throw new Error(`${path}: ${response.text}`);
       return Object(response.body['data'] ?? response.body['auth']);
     },
+    startProxy: (intercept) => startProxy(node.http, intercept),
     close: async () => {
       await node.close();
       rmSync(home, { recursive: true });
+    },
+  };
+}
+
+async function startProxy(target: string, intercept: Interceptor): ReturnType<ClusterFileHarness['startProxy']> {
+  const server = createServer((incoming, outgoing) => {
+    const forward = (status: number | undefined): void => {
+      if (status !== undefined) return void outgoing.writeHead(status).end('{"errors":["intercepted"]}');
+      const { method, headers, url } = incoming;
+      incoming.pipe(
+        request(`${target}${url}`, { method, headers }, (response) =>
+          response.pipe(outgoing.writeHead(response.statusCode ?? 502, response.headers)),
+        ),
+      );
+    };
+    Promise.resolve(intercept(incoming)).then(forward, () => forward(500));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return {
+    address: `http://127.0.0.1:${Object(server.address()).port}`,
+    [Symbol.asyncDispose]: async () => {
+      server.closeAllConnections();
+      await server[Symbol.asyncDispose]();
     },
   };
 }

@@ -40,8 +40,19 @@ export interface DeclaredResource {
   readonly ignored?: readonly string[];
   /** True if its write-only fields must be written even if their declaration is unchanged. */
   readonly rewrites?: boolean;
+  /** True if the cluster keeps its value of a write-only field that cannot be compared. */
+  readonly keepsValues?: boolean;
   /** Source location for error messages, such as `cluster.yaml:12`. */
   readonly place: string;
   /** Source locations of the fields that are written in the resource's own map. */
   readonly fieldPlaces?: ReadonlyMap<string, string>;
+}
+
+/** Returns the resource with the current values of its generated fields, and of those in `ignore_changes`. */
+export function withKeptValues(declared: DeclaredResource, current: JsonObject): DeclaredResource {
+  const generated = [...(declared.generated ?? [])].filter((field) => (current[field] ?? '') !== '');
+  const kept = [...(declared.ignored ?? []), ...generated]
+    .filter((field) => Object.hasOwn(current, field))
+    .map((field) => [field, current[field]]);
+  return { ...declared, data: { ...declared.data, ...Object.fromEntries(kept) } };
 }

@@ -25,7 +25,7 @@ import { exportMfa } from './kinds/mfa.ts';
 import { toTuneRequestConfig } from './kinds/mounts.ts';
 import { catalogPath, exportPlugins, isPluginMount } from './kinds/plugins.ts';
 import { readIfExists } from './kinds/resource-handler.ts';
-import { genericResourceHandler } from './kinds/objects.ts';
+import { genericResourceHandler, isSuspended } from './kinds/objects.ts';
 import {
   builtInPolicies,
   listEntitiesWithPolicies,
@@ -390,7 +390,8 @@ async function exportPath(api: ApiClient, path: WritablePath, findDerivation: De
     : [folder];
   for (const name of names) {
     const current = await genericResourceHandler.read(api, emptyResource(name));
-    if (current === undefined) continue;
+    // Applying the export would undo the deletion of a suspended role.
+    if (current === undefined || isSuspended(name, current)) continue;
     const data = getWritableFields(current, path);
     // An empty value must be exported too if the field's default is not empty.
     const defaults = getDefaultsForOmittedFields(

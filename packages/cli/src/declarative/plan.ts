@@ -12,10 +12,11 @@ import type { ResourceHandler } from './kinds/resource-handler.ts';
 import { mfaEnforcementHandler, mfaMethodHandler } from './kinds/mfa.ts';
 import { auditDeviceHandler, mountResourceHandler } from './kinds/mounts.ts';
 import { namespaceAccessHandler, namespaceHandler, namespaceQuotaHandler } from './kinds/namespaces.ts';
-import { genericResourceHandler, kvSecretResourceHandler } from './kinds/objects.ts';
+import { genericResourceHandler } from './kinds/objects.ts';
 import { pluginHandler, isPluginMount } from './kinds/plugins.ts';
+import { kvSecretResourceHandler } from './kinds/secrets.ts';
 import { serviceHandler } from './kinds/services.ts';
-import type { DeclaredResource } from './declared-resource.ts';
+import { type DeclaredResource, withKeptValues } from './declared-resource.ts';
 import { type GrantContext, listMissingGrants, warnOfUngrantedCa } from './key-grants.ts';
 import { listUnmountedPaths } from './missing-mounts.ts';
 import { type KeptResource, planPruning, type PruneOptions } from './prune/plan-pruning.ts';
@@ -28,8 +29,10 @@ import { getNestedObject, readRouteSchema } from './writable-paths.ts';
 import {
   omitFields,
   planWriteOnlyFields,
-  recordWriteOnlyFields,
+  recordCreatedValues,
+  recordPlannedValues,
   type UncomparedFields,
+  unconfirmReplacedValues,
   type WriteOnlyPlan,
 } from './write-only.ts';
 
@@ -67,7 +70,8 @@ export interface Plan {
   readonly kept: readonly KeptResource[];
   /** Drift of services that `apply` cannot correct, such as an owner that has lost a need. */
   readonly warnings: readonly { readonly namespace: string; readonly path: string; readonly message: string }[];
-  readonly uncompared: readonly UncomparedFields[];
+  /** For each existing resource that can have write-only fields, whether or not it has a step. */
+  readonly writeOnly: readonly WriteOnlyPlan[];
 }
 
 /** Hides the round trips of a large file, without loading the node like many clients. */
@@ -105,7 +109,7 @@ export async function buildPlan(
 ): Promise<Plan> {
   const changes: PlanStep[] = [];
   const warnings: Plan['warnings'][number][] = [];
-  const uncompared: UncomparedFields[] = [];
+  const writeOnly: WriteOnlyPlan[] = [];
   const newNamespaces = new Set<string>();
   const children = declared.filter(({ kind }) => kind === 'namespace');
   const pruneSettings = new Map([
@@ -121,7 +125,7 @@ export async function buildPlan(
     const others = desired.filter(({ kind }) => kind !== 'service');
     if (!isNew) await requireUnderivedResources(scoped, others);
     const { steps, ...found } = await planNamespace(scoped, others, isNew);
-    uncompared.push(...found.uncompared);
+    writeOnly.push(...found.writeOnly);
     const context = { earlierSteps: steps, isNewNamespace: isNew };
     const services = await planServices(scoped, desired.filter(isDeclaredService), context);
     changes.push(...steps, ...services.steps);
@@ -129,11 +133,11 @@ export async function buildPlan(
     for (const { kind, declared: resource } of steps)
       if (kind === 'create' && resource?.kind === 'namespace') newNamespaces.add(getChildNamespace(resource));
   }
-  if (pruning === undefined) return { steps: changes, kept: [], warnings, uncompared };
+  if (pruning === undefined) return { steps: changes, kept: [], warnings, writeOnly };
   for (const namespace of newNamespaces) pruneSettings.delete(namespace);
   const { deletions, kept } = await planPruning(api, declared, { ...pruning, pruneSettings });
   const steps = deletions.map((deletion): PlanStep => ({ ...deletion, kind: 'delete', differences: [] }));
-  return { steps: [...changes, ...steps], kept, warnings, uncompared };
+  return { steps: [...changes, ...steps], kept, warnings, writeOnly };
 }
 
 /**
@@ -166,14 +170,18 @@ export function requireResolvedValues(steps: readonly PlanStep[]): void {
     }
 }
 
-/** Records the declared values of the fields that the cluster had no hash for, in resources without a step. */
-export async function recordUncomparedFields(base: ApiClient, { steps, uncompared }: Plan): Promise<void> {
+/** Returns the write-only fields of which the plan cannot say whether they differ. */
+export function listUncomparedFields({ writeOnly }: Plan): readonly UncomparedFields[] {
+  return writeOnly.flatMap(({ uncompared }) => uncompared);
+}
+
+/** Stores the missing hashes of the resources that have no step. */
+export async function recordUnchangedResources(base: ApiClient, { steps, writeOnly }: Plan): Promise<void> {
   const changed = new Set(steps.map(({ declared }) => declared));
-  for (const { declared, reason } of uncompared)
-    if (reason === 'no-hash' && !changed.has(declared))
-      await withSourceLocation(declared, async () => {
-        await recordDeclaration(base.inNamespace(declared.namespace ?? ''), declared, false);
-      });
+  for (const plan of writeOnly.filter(({ declared }) => !changed.has(declared))) {
+    const api = base.inNamespace(plan.declared.namespace ?? '');
+    await withSourceLocation(plan.declared, async () => await recordPlannedValues(api, plan));
+  }
 }
 
 /** Returns the relative path of the namespace that a `namespace` resource declares. */
@@ -191,9 +199,9 @@ async function planNamespace(
   api: ApiClient,
   resources: readonly DeclaredResource[],
   isNewNamespace: boolean,
-): Promise<Pick<Plan, 'steps' | 'uncompared'>> {
+): Promise<Pick<Plan, 'steps' | 'writeOnly'>> {
   const steps: PlanStep[] = [];
-  const uncompared: UncomparedFields[] = [];
+  const writeOnly: WriteOnlyPlan[] = [];
   const planned: string[] = [];
   const reading: Promise<ResourcePlan>[] = [];
   for (const resource of resources) {
@@ -203,20 +211,20 @@ async function planNamespace(
     if (reading.length < concurrentReadsMax && resource.kind !== 'mount' && resource !== resources.at(-1)) continue;
     // Wait for all reads, so that the error is always that of the first resource.
     await Promise.allSettled(reading);
-    for (const { step, writeOnly } of await Promise.all(reading.splice(0))) {
-      uncompared.push(...(writeOnly?.uncompared ?? []));
+    for (const { step, writeOnly: fields } of await Promise.all(reading.splice(0))) {
+      if (fields !== undefined) writeOnly.push(fields);
       if (step !== undefined) steps.push({ ...step, namespace: resource.namespace ?? '' });
       if (step?.kind === 'create' && step.declared?.kind === 'mount') planned.push(getMountPath(step.declared));
     }
   }
-  if (isNewNamespace) return { steps, uncompared };
+  if (isNewNamespace) return { steps, writeOnly };
   const newObjects = steps
     .filter(({ kind, declared }) => kind === 'create' && declared?.kind === 'object')
     .map(({ path }) => path)
     .filter((path) => !planned.some((mount) => `${path}/`.startsWith(mount)));
   const unmounted = await listUnmountedPaths(api, newObjects);
   const obstacles = ['no mount has this path; declare one under mounts or auth'];
-  return { steps: steps.map((step) => (unmounted.has(step.path) ? { ...step, obstacles } : step)), uncompared };
+  return { steps: steps.map((step) => (unmounted.has(step.path) ? { ...step, obstacles } : step)), writeOnly };
 }
 
 /** Returns the path, with a trailing slash, at which a `mount` resource serves requests. */
@@ -294,19 +302,13 @@ async function resolveDesiredState(
   declared: DeclaredResource,
   current: JsonObject,
 ): Promise<DeclaredResource> {
-  const kept = [
-    ...(declared.ignored ?? []),
-    ...[...(declared.generated ?? [])].filter((field) => (current[field] ?? '') !== ''),
-  ]
-    .filter((field) => Object.hasOwn(current, field))
-    .map((field) => [field, current[field]]);
-  const resource = { ...declared, data: { ...declared.data, ...Object.fromEntries(kept) } };
+  const resource = withKeptValues(declared, current);
   return { ...resource, data: (await handlers[declared.kind].addDefaults?.(api, resource, current)) ?? resource.data };
 }
 
 /** Creates, updates or deletes the step's resource. */
 export async function applyPlanStep(base: ApiClient, step: PlanStep): Promise<void> {
-  const { namespace = '', path, declared, isIrreplaceable } = step;
+  const { namespace = '', path, declared, isIrreplaceable, writeOnly } = step;
   const api = base.inNamespace(namespace);
   if (declared === undefined) {
     if (isIrreplaceable !== true) await requireReplaceableMount(api, path);
@@ -320,20 +322,23 @@ export async function applyPlanStep(base: ApiClient, step: PlanStep): Promise<vo
       const [missing] = declared.unresolved?.values() ?? [];
       if (missing !== undefined) throw missing;
       await write(api, declared, undefined);
-    } else {
-      const desired = await resolveDesiredState(api, declared, current);
-      await write(api, { ...desired, data: omitFields(desired.data, step.writeOnly?.omitted ?? []) }, current);
+      return await recordCreation(api, declared);
     }
-    await recordDeclaration(api, declared, step.kind === 'create');
+    const desired = await resolveDesiredState(api, declared, current);
+    if (writeOnly !== undefined) await unconfirmReplacedValues(api, writeOnly);
+    await write(api, { ...desired, data: omitFields(desired.data, writeOnly?.omitted ?? []) }, current);
+    if (writeOnly !== undefined) await recordPlannedValues(api, writeOnly);
+    // The resource came into being with its mount, or another client has created it.
+    else if (step.kind === 'create') await recordCreation(api, declared);
   });
 }
 
-/** Stores the hashes of a resource's write-only values. Only a read of the resource shows which fields those are. */
-async function recordDeclaration(api: ApiClient, declared: DeclaredResource, isNew: boolean): Promise<void> {
+/** Stores the hashes of a new resource's write-only values. Only a read of the resource shows which fields those are. */
+async function recordCreation(api: ApiClient, declared: DeclaredResource): Promise<void> {
   const { read, findWriteOnlyFields } = handlers[declared.kind];
   if (findWriteOnlyFields === undefined || declared.kind === 'policy') return;
   const found = await findWriteOnlyFields(api, declared, (await read(api, declared)) ?? {});
-  if (found !== undefined) await recordWriteOnlyFields(api, declared, found, isNew);
+  if (found !== undefined) await recordCreatedValues(api, declared, found);
 }
 
 /** Describes each difference that the cluster cannot apply to an existing resource. The texts contain no values. */

@@ -5,11 +5,12 @@ import type { CommandSession } from '../command.ts';
 import { formatCount } from '../access/report-text.ts';
 import { formatJson, formatPrintable } from '../output.ts';
 import { formatFieldChange } from './change-text.ts';
-import { getFullPath, type Plan, type PlanStep } from './plan.ts';
+import { getFullPath, listUncomparedFields, type Plan, type PlanStep } from './plan.ts';
 import type { KeptResource } from './prune/plan-pruning.ts';
 import type { ReviewedPlan } from './review-plan.ts';
 import { isServiceStep } from './services/review-services.ts';
 import { formatDerivedObjects } from './services/service-text.ts';
+import type { UncomparedFields } from './write-only.ts';
 
 const signs = { create: '+', change: '~', delete: '-' } as const;
 const reenableWarning =
@@ -21,7 +22,8 @@ const detailedServicesMax = 10;
  * Prints the changes, the kept resources, the deletions, the impact and the totals. Sensitive fields have no values.
  */
 export function printPlan({ terminal, format }: CommandSession, plan: ReviewedPlan, isVerbose: boolean): void {
-  const { steps, kept, warnings, impact, uncompared } = plan;
+  const { steps, kept, warnings, impact } = plan;
+  const uncompared = listUncomparedFields(plan);
   if (uncompared.length > 0) terminal.printError(formatUncompared(uncompared));
   const rows = steps.map((step, index) => toRow(plan, step, index));
   const changes = rows.filter(({ change }) => change !== 'delete');
@@ -132,15 +134,14 @@ function formatRow({
 }
 
 const uncomparedReasons = {
-  'no-hash':
-    'the cluster has no hash of their declared values, and may hold other values. apply records the hashes, ' +
-    'and writes these fields when their declaration next changes. To write them now, pass --rewrite PATH',
+  unknown:
+    'the cluster has no hash of their last declaration, and may hold newer or older values. ' +
+    'To write the declared values, pass --rewrite PATH. To keep those of the cluster, pass --keep-values',
   unresolved: 'their values are not available',
   denied: 'this token may not write them, or the cluster is too old',
-  'not-upgraded': 'the upgrade of the cluster is not finished',
 } as const;
 
-function formatUncompared(uncompared: Plan['uncompared']): string {
+function formatUncompared(uncompared: readonly UncomparedFields[]): string {
   return [...Map.groupBy(uncompared, ({ reason }) => reason)]
     .flatMap(([reason, group]) => [
       `Warning: these write-only fields are not compared, because ${uncomparedReasons[reason]}:\n`,

@@ -129,23 +129,73 @@ test('writes a field that is added later, and repeats it where a write replaces 
   }
 });
 
-test('without a hash, as after an upgrade, it writes nothing, says so, and writes the next change', async () => {
-  await cluster.write('auth/userpass/users/old', { password: 'rotated-password' });
-  const declared = declareUser('old', { password: 'first-password' });
-  for (const command of ['drift', 'apply'])
-    expect(await cluster.lockstep(command, declared)).toEqual({
-      code: 0,
-      out: 'No compared field differs.\n',
-      err: expect.stringMatching(/--rewrite.*auth\/userpass\/users\/old: password/s),
-    });
-  expect(await canLogIn('old', 'rotated-password')).toBe(true);
-  expect(await cluster.lockstep('apply', declared)).toEqual(unchanged);
+const undecided = (field: string) => ({
+  code: 2,
+  err: expect.stringMatching(new RegExp(`--rewrite.*--keep-values.*${field}`, 's')),
+});
 
-  expect((await cluster.lockstep('apply --yes --rewrite auth/userpass/users/old', declared)).code).toBe(0);
-  expect(await canLogIn('old', 'first-password')).toBe(true);
-  expect(await cluster.lockstep('apply --rewrite auth/userpass/users/odl', declared)).toMatchObject({ code: 1 });
+test('without a hash, as after an upgrade, it compares the stored password, and writes the next change', async () => {
+  await cluster.write('auth/userpass/users/old', { password: 'first-password' });
+  const declared = declareUser('old', { password: 'first-password' });
+  for (const command of ['drift', 'apply']) expect(await cluster.lockstep(command, declared)).toEqual(unchanged);
+  await cluster.write('auth/userpass/users/old/password', { password: 'rotated-password' });
+  expect(await cluster.lockstep('apply', declared)).toEqual(unchanged);
   await cluster.lockstep('apply --yes', declareUser('old', { password: 'second-password' }));
   expect(await canLogIn('old', 'second-password')).toBe(true);
+});
+
+test.each([
+  ['--keep-values', 'stored-password'],
+  ['--rewrite auth/userpass/users/unsure', 'declared-password'],
+])('without a hash, it fails on another password until %s decides', async (option, password) => {
+  await cluster.node.call('DELETE', 'auth/userpass/users/unsure');
+  await cluster.write('auth/userpass/users/unsure', { password: 'stored-password' });
+  const declared = declareUser('unsure', { password: 'declared-password', token_ttl: '1h' });
+  for (const command of ['apply', 'apply', 'drift'])
+    expect(await cluster.lockstep(command, declared)).toMatchObject(undecided('auth/userpass/users/unsure: password'));
+  expect(await cluster.node.client.read('auth/userpass/users/unsure', 'data.token_ttl')).toBe(3600);
+  expect(await canLogIn('unsure', 'stored-password')).toBe(true);
+
+  expect((await cluster.lockstep(`apply --yes ${option}`, declared)).code).toBe(0);
+  expect(await canLogIn('unsure', password)).toBe(true);
+  expect(await cluster.lockstep('apply', declared)).toEqual(unchanged);
+  expect(await cluster.lockstep('apply --rewrite auth/userpass/users/usnure', declared)).toMatchObject({ code: 1 });
+});
+
+const account = { directory_url: 'https://127.0.0.1:1/', agree_to_terms: true, eab_key_id: 'id' };
+const awsKey = { access_key: 'AKIAIOSFODNN7EXAMPLE' };
+const kubernetes = { kubernetes_host: 'https://127.0.0.1:1', disable_local_ca_jwt: true };
+
+test.each([
+  ['sys/auth/by-hand-1', 'ldap', 'config', 'bindpass', { url: 'ldaps://127.0.0.1:1', binddn: 'cn=a' }],
+  ['sys/auth/by-hand-2', 'kubernetes', 'config', 'token_reviewer_jwt', kubernetes],
+  ['sys/auth/by-hand-3', 'aws', 'config/client', 'secret_key', awsKey],
+  ['sys/mounts/by-hand-4', 'aws', 'config/root', 'secret_key', awsKey],
+  ['sys/mounts/by-hand-5', 'database', 'config/shop', 'password', connection],
+  ['sys/mounts/by-hand-6', 'public-ca', 'zones/example.com', 'tsig_secret', zone],
+  ['sys/mounts/by-hand-7', 'public-ca', 'accounts/main', 'eab_hmac_key', account],
+])('without a hash, it compares the stored value of %s (%s)', async (mount, type, object, field, fields) => {
+  const path = `${mount.replace(/^sys\/(mounts\/)?/, '')}/${object}`;
+  await cluster.write(mount, { type });
+  await cluster.write(path, { ...fields, [field]: 'b25l' });
+  const drift = (value: string) => cluster.lockstep('drift', { objects: { [path]: { ...fields, [field]: value } } });
+  expect(await drift('b25l')).toEqual(unchanged);
+  expect(await drift('dHdv')).toMatchObject(undecided(`${path}: ${field}`));
+});
+
+test('without a hash, it compares the signing key of a webhook', async () => {
+  const path = 'sys/events/webhooks/by-hand';
+  const build = (value: string) => ({ ...webhook, secret: `whsec_${value.repeat(8)}` });
+  await cluster.write(path, build('b25l'));
+  expect(await cluster.lockstep('drift', { objects: { [path]: build('b25l') } })).toEqual(unchanged);
+  expect((await cluster.lockstep('drift', { objects: { [path]: build('dHdv') } })).code).toBe(2);
+});
+
+test('without a hash, it writes a value that the cluster lacks', async () => {
+  await cluster.write('sys/auth/anonymous', { type: 'ldap' });
+  await cluster.write('auth/anonymous/config', { url: 'ldaps://127.0.0.1:1' });
+  const declared = { objects: { 'auth/anonymous/config': { url: 'ldaps://127.0.0.1:1', bindpass: 'first' } } };
+  expect(await listPlannedFields(declared)).toEqual(['bindpass']);
 });
 
 test('does not take a field that it could not record for a new one', async () => {
@@ -158,6 +208,59 @@ test('does not take a field that it could not record for a new one', async () =>
   expect(await listPlannedFields({ objects: { [path]: { ...fields, userdn: 'ou=a', bindpass: 'first' } } })).toEqual(
     [],
   );
+});
+
+test('writes a password again after password_hash has replaced it', async () => {
+  const declared = declareUser('back', { password: 'first-password' });
+  await cluster.lockstep('apply', declared);
+  await cluster.lockstep('apply --yes', declareUser('back', { password_hash: `$2b$04$${'a'.repeat(53)}` }));
+  expect(await canLogIn('back', 'first-password')).toBe(false);
+  expect((await cluster.lockstep('apply --yes', declared)).code).toBe(0);
+  expect(await canLogIn('back', 'first-password')).toBe(true);
+});
+
+test("writes a plugin's env again after a registration without it", async () => {
+  const { env, ...registration } = Object(plugins['secret/own/v2.0.0']);
+  const build = (more: object) => ({ plugins: { 'secret/own/v2.0.0': { ...registration, ...more } } });
+  await cluster.lockstep('apply', { plugins });
+  expect((await cluster.lockstep('apply', build({ args: ['--quiet'] }))).code).toBe(0);
+  expect(await listPlannedFields(build({ args: ['--quiet'], env }))).toEqual(['env']);
+  expect(await listPlannedFields({ plugins: { 'secret/own/v1.0.0': plugins['secret/own/v1.0.0'] } })).toEqual([]);
+});
+
+test('undoes no rotation after a file without the password has changed another field', async () => {
+  const declared = declareUser('exported', { password: 'first-password' });
+  await cluster.lockstep('apply', declared);
+  await cluster.write('auth/userpass/users/exported/password', { password: 'rotated-password' });
+  await cluster.lockstep('apply', declareUser('exported', { token_ttl: '1h' }));
+  expect((await cluster.lockstep('apply', declared)).code).toBe(0);
+  expect(await canLogIn('exported', 'rotated-password')).toBe(true);
+});
+
+test('does not trust a hash after a write that it could not record', async () => {
+  const [first, second] = ['first-password', 'second-password'].map((password) => declareUser('torn', { password }));
+  await cluster.lockstep('apply', first);
+  let isWritten = false;
+  await using proxy = await cluster.startProxy(({ method, url }) => {
+    isWritten ||= method !== 'GET' && url === '/v1/auth/userpass/users/torn';
+    return isWritten && url === '/v1/sys/declared-values/record' ? 400 : undefined;
+  });
+  expect((await cluster.lockstep(`apply --yes --address ${proxy.address}`, second)).code).toBe(2);
+  expect(await canLogIn('torn', 'second-password')).toBe(true);
+  expect(await cluster.lockstep('apply --yes', first)).toMatchObject(undecided('torn: password'));
+  expect((await cluster.lockstep('apply --yes', second)).code).toBe(0);
+  expect(await cluster.lockstep('apply', second)).toEqual(unchanged);
+});
+
+test('continues with a corrected or a reverted file after the cluster has refused a password', async () => {
+  const apply = (password: string) => cluster.lockstep('apply --yes', declareUser('refused', { password }));
+  const tooLong = 'é'.repeat(40);
+  await apply('first-password');
+  expect((await apply(tooLong)).code).toBe(2);
+  expect(await apply('first-password')).toEqual(unchanged);
+  expect((await apply(tooLong)).code).toBe(2);
+  expect((await apply('second-password')).code).toBe(0);
+  expect(await canLogIn('refused', 'second-password')).toBe(true);
 });
 
 test('leaves a generated or ignored password alone', async () => {

@@ -8,13 +8,19 @@ import { CliError } from '../failure.ts';
 import type { DeclaredResource } from './declared-resource.ts';
 import type { WriteOnlyFields } from './kinds/resource-handler.ts';
 
-/** What a change of an existing resource does with its write-only fields. */
+/** What `apply` does with the write-only fields of an existing resource. */
 export interface WriteOnlyPlan {
+  readonly declared: DeclaredResource;
+  readonly found: WriteOnlyFields;
   readonly differences: readonly FieldDifference[];
   /** The fields that a write carries. */
   readonly sent: readonly string[];
   /** The fields that a write leaves out, so that they keep their values. */
   readonly omitted: readonly string[];
+  /** The fields whose hashes are to be stored, whether or not the resource is written. */
+  readonly recorded: readonly string[];
+  /** True if the write can replace the value of a write-only field, including one that the file no longer declares. */
+  readonly replacesValues: boolean;
   readonly uncompared: readonly UncomparedFields[];
 }
 
@@ -22,11 +28,12 @@ export interface WriteOnlyPlan {
 export interface UncomparedFields {
   readonly declared: DeclaredResource;
   readonly fields: readonly string[];
-  readonly reason: 'no-hash' | 'unresolved' | Refusal;
+  /** `unknown`: either the file or the cluster may have the newer value, so the user must choose. */
+  readonly reason: 'unknown' | 'unresolved' | 'denied';
 }
 
-type Refusal = 'denied' | 'not-upgraded';
-type FieldState = 'changed' | 'same' | UncomparedFields['reason'];
+/** The server's `Comparison`, or the reason why there is none. */
+type FieldState = 'changed' | 'same' | 'stored' | UncomparedFields['reason'];
 
 /** The fields that say whose credential a field is, or who receives it. The stored value does not fit another. */
 const credentialTargets: ReadonlyMap<string, readonly string[]> = new Map([
@@ -62,35 +69,61 @@ export async function planWriteOnlyFields(
   const isWritten = changed.length + differences.length > 0;
   const sent = found.names.filter((name) => changed.includes(name) || (isWritten && found.alwaysSent.includes(name)));
   const unsent = [...states].filter(([name]) => !sent.includes(name));
+  const isAccepted = (state: FieldState): boolean =>
+    state === 'stored' || (state === 'unknown' && declared.keepsValues === true);
+  const accepted = unsent.filter(([, state]) => isAccepted(state)).map(([name]) => name);
   const uncompared = [...Map.groupBy(unsent, ([, state]) => state)].flatMap(([reason, group]) =>
-    reason === 'same' || reason === 'changed' ? [] : [{ declared, reason, fields: group.map(([name]) => name) }],
+    reason === 'same' || reason === 'stored' || reason === 'changed' || isAccepted(reason)
+      ? []
+      : [{ declared, reason, fields: group.map(([name]) => name) }],
   );
   return {
+    declared,
+    found,
     differences: changed.map((field) => ({ field, now: undefined, wanted: found.data[field] ?? null })),
     sent,
     omitted: found.names.filter((name) => !sent.includes(name)),
+    recorded: [...sent.filter((name) => declared.generated?.has(name) !== true), ...accepted],
+    replacesValues: changed.length > 0 || (isWritten && found.isReplacedWhole),
     uncompared,
   };
 }
 
 /**
- * Stores the hashes of the declared values. If the cluster refuses, the next plan reports the fields as not compared.
- *
- * @param isNew - True if `apply` has just created the resource. A field that is declared later is then known to be new.
+ * Marks the hashes of the values that a write may replace. The write and the record are separate requests, so without
+ * the mark a failure between them would leave a hash that matches a value which the cluster no longer has.
  */
-export async function recordWriteOnlyFields(
+export async function unconfirmReplacedValues(api: ApiClient, plan: WriteOnlyPlan): Promise<void> {
+  if (!plan.replacesValues) return;
+  const changed = plan.differences.map(({ field }) => field);
+  const kept = plan.found.names.filter((name) => !changed.includes(name));
+  await send(api, 'record', { ...toRequest(plan.declared, plan.found), kept_fields: kept, other_fields: 'unconfirm' });
+}
+
+/** Stores the hashes of an existing resource, after its write if it has one. */
+export async function recordPlannedValues(api: ApiClient, plan: WriteOnlyPlan): Promise<void> {
+  const { declared, found, recorded, replacesValues } = plan;
+  if (recorded.length === 0 && !replacesValues) return;
+  await send(api, 'record', {
+    ...toRequest(declared, found),
+    fields: recorded,
+    kept_fields: listConstantFields(declared, found),
+    other_fields: replacesValues ? 'drop' : 'keep',
+  });
+}
+
+/** Stores the hashes of a new resource. It does so even if there are none, so that a later field is known to be new. */
+export async function recordCreatedValues(
   api: ApiClient,
   declared: DeclaredResource,
   found: WriteOnlyFields,
-  isNew: boolean,
 ): Promise<void> {
-  if (found.names.length === 0 && !isNew) return;
-  const constant = found.names.filter((name) => declared.generated?.has(name) !== true);
-  const unknown = constant.filter(
-    (name) => declared.unresolved?.has(name) || (!isNew && declared.ignored?.includes(name)),
-  );
-  const fields = constant.filter((name) => !unknown.includes(name));
-  await send(api, 'record', { ...toRequest(declared, found), fields, unknown_fields: unknown });
+  const fields = listConstantFields(declared, found);
+  await send(api, 'record', { ...toRequest(declared, found), fields, other_fields: 'drop' });
+}
+
+function listConstantFields({ generated }: DeclaredResource, { names }: WriteOnlyFields): readonly string[] {
+  return names.filter((name) => generated?.has(name) !== true);
 }
 
 export function omitFields(fields: JsonObject, names: readonly string[]): JsonObject {
@@ -111,7 +144,7 @@ async function compareFields(
     if (!fields.includes(name)) return 'unresolved';
     if (typeof response === 'string') return response;
     const state = getObjectField(response, 'fields')?.[name];
-    return state === 'same' || state === 'changed' ? state : 'no-hash';
+    return state === 'same' || state === 'stored' || state === 'changed' ? state : 'unknown';
   };
   return new Map(managed.map((name) => [name, getState(name)]));
 }
@@ -120,14 +153,13 @@ function toRequest({ unresolved }: DeclaredResource, { path, data, version }: Wr
   return { path, version, data: omitFields(data, [...(unresolved?.keys() ?? [])]) };
 }
 
-async function send(api: ApiClient, action: 'compare' | 'record', request: JsonObject): Promise<JsonObject | Refusal> {
+async function send(api: ApiClient, action: 'compare' | 'record', request: JsonObject): Promise<JsonObject | 'denied'> {
   try {
     return (await api.call('write', `sys/declared-values/${action}`, request)).data ?? {};
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    if (error.status === 403) return 'denied';
-    // An older server has no such route, and a newer one refuses it until the upgrade is finished.
-    if (error.status === 404 || error.code === 'failed-precondition') return 'not-upgraded';
+    // An older server has no such route, and a newer one stores no hashes until the upgrade is finished.
+    if (error.status === 403 || error.status === 404 || error.code === 'failed-precondition') return 'denied';
     throw error;
   }
 }

@@ -2,6 +2,7 @@ import { type Call, type Decision, type Route, createRouteFactory } from '@locks
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
+import type { StoredSecrets } from '@lockstep/contract/route-members';
 import { isSecretSetting } from '@lockstep/database-plugin/secret-settings';
 import { withRotationDelay } from '@lockstep/contract/scheduled-job';
 import { type FormHints, readBackFrom } from '@lockstep/contract/form-hints';
@@ -74,6 +75,7 @@ export const connectionRoutes: readonly Route<DatabaseFact>[] = [
     fields: connectionFields,
     exists: (call, fields) => findConnection(call.state, fields.name) !== undefined,
     form: connectionForm,
+    storedSecrets: getStoredSecrets,
     handle: writeConnection,
   }),
   route.harmless({
@@ -126,6 +128,15 @@ function readConnection(call: Call, { name }: { readonly name: string }): Decisi
       },
     }),
   };
+}
+
+function getStoredSecrets(call: Call, { name }: { readonly name: string }): StoredSecrets {
+  const connection = findConnection(call.state, name);
+  if (connection === undefined) return {};
+  const settings = Object.entries(readConnectionSettings(connection)).flatMap(([setting, value]) =>
+    isSecretSetting(setting) && typeof value === 'string' ? [[setting, value]] : [],
+  );
+  return { ...Object.fromEntries(settings), password: Buffer.from(connection.password ?? []).toString() };
 }
 
 function redactDetails(connection: Connection): JsonObject {

@@ -1,15 +1,8 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { LockstepError } from '@lockstep/contract/errors';
-import { describeFollowers, expandReferences, listFollowers } from '@lockstep/contract/field-references';
 import { isJsonObject } from '@lockstep/contract/json';
 import { withLegacyFieldNames } from '@lockstep/reports/diff-fields';
-import { listChangedFields } from '@lockstep/service/field-changes';
-import type { ApiClient } from '../../api.ts';
-import { getReferences, readWithReferences } from '../../commands/kv-versions.ts';
 import { createLocalError } from '../../failure.ts';
-import { formatPrintable, formatValue } from '../../output.ts';
 import { pickChangedFields } from '../compare.ts';
-import type { DeclaredResource } from '../declared-resource.ts';
 import {
   connectionSettings,
   getCanonicalFieldName,
@@ -46,6 +39,8 @@ export const genericResourceHandler: ResourceHandler = {
   // Write-only fields are compared by their hashes. Do not skip null fields: null stands for an empty list or map.
   comparableFields: ({ path, data }, current) => ({
     ...Object.fromEntries(Object.entries(data).filter(([field]) => current[field] !== undefined)),
+    // Any write lifts a suspension.
+    ...(isSuspended(path, current) ? { suspended: false } : {}),
     // The server adds a final slash to a quota's mount or namespace.
     ...(path.startsWith('sys/quotas/') && typeof data['path'] === 'string' && current['path'] === `${data['path']}/`
       ? { path: current['path'] }
@@ -73,7 +68,8 @@ export const genericResourceHandler: ResourceHandler = {
     const canOmit = (name: string): boolean =>
       !required.includes(name) &&
       (isInPlugin || (keepsOmittedFields && (isDeclaredSecret(fields, name) || !Object.hasOwn(fields, name))));
-    return { path, data, names, alwaysSent: names.filter((name) => !canOmit(name)) };
+    const alwaysSent = names.filter((name) => !canOmit(name));
+    return { path, data, names, alwaysSent, isReplacedWhole: !isInPlugin && !keepsOmittedFields };
   },
   write: async (api, { path, data }, current) => {
     // The transit engine ignores a write to an existing encryption key, so update the key's `/config` path instead.
@@ -85,6 +81,11 @@ export const genericResourceHandler: ResourceHandler = {
     await api.call('write', isTransitKey ? `${path}/config` : path, { ...kept, ...data });
   },
 };
+
+/** Reports whether a role or configuration refuses logins, because a restore has brought it back after its deletion. */
+export function isSuspended(path: string, current: JsonObject): boolean {
+  return path.startsWith('auth/') && current['suspended'] === true;
+}
 
 function isSameJsonText(one: unknown, other: unknown): boolean {
   if (typeof one !== 'string' || typeof other !== 'string') return false;
@@ -136,56 +137,4 @@ function requireKnownFields(schema: RouteSchema, names: readonly string[]): void
   const acceptsOthers = schema.acceptsOtherFields && schema.template !== 'sys/service-owners/{name}';
   const unknown = acceptsOthers ? [] : names.filter((name) => !Object.hasOwn(schema.fields, name));
   if (unknown.length > 0) throw createLocalError(`there is no field ${unknown.join(', ')}`, 'See lockstep schema.');
-}
-
-/** Manages KV secrets. Undeclared fields are preserved, and follow the fields to which they refer. */
-export const kvSecretResourceHandler: ResourceHandler = {
-  read: async (api, { path }) => {
-    const location = await secretPath(api, path);
-    const data = await readIfExists(api, location.read);
-    const values = location.isVersioned ? data?.['data'] : data;
-    return isJsonObject(values) ? values : undefined;
-  },
-  write: async (api, declared, current) => {
-    const location = await secretPath(api, declared.path);
-    const { fields, followers } =
-      location.isVersioned && current !== undefined
-        ? await followReferences(api, location.read, declared, current)
-        : { fields: { ...current, ...declared.data }, followers: [] };
-    // The server keeps each reference that holds for these values.
-    const { warnings } = await api.call('write', location.read, location.isVersioned ? { data: fields } : fields);
-    for (const warning of [...describeFollowers(followers), ...warnings])
-      api.warn(formatPrintable(`${api.namespace}${declared.path}: ${warning}`));
-  },
-};
-
-/** Sets the declared fields of a version 2 secret, and expands the references of the fields that the file leaves. */
-async function followReferences(
-  api: ApiClient,
-  dataPath: string,
-  { data, generated, ignored }: DeclaredResource,
-  current: JsonObject,
-): Promise<{ readonly fields: JsonObject; readonly followers: readonly string[] }> {
-  const stored = getReferences(await readWithReferences(api, { path: () => dataPath }));
-  const isLeft = (name: string): boolean =>
-    !Object.hasOwn(data, name) || generated?.has(name) === true || ignored?.includes(name) === true;
-  const references = Object.fromEntries(Object.entries(stored).filter(([name]) => isLeft(name)));
-  const fields = { ...current, ...data };
-  try {
-    const followers = listFollowers(references, listChangedFields(current, fields));
-    return { fields: expandReferences({ fields, references }), followers };
-  } catch (error) {
-    throw error instanceof LockstepError ? createLocalError(error.message) : error;
-  }
-}
-
-/** Resolves a secret's API path and KV version, with the same mount lookup as `kv get`. */
-async function secretPath(
-  api: ApiClient,
-  path: string,
-): Promise<{ readonly read: string; readonly isVersioned: boolean }> {
-  const { data = {} } = await api.call('read', `sys/internal/ui/mounts/${path}`);
-  const mount = formatValue(data['path'] ?? '');
-  const isVersioned = (data['options'] as JsonObject | null)?.['version'] === '2';
-  return { read: isVersioned ? `${mount}data/${path.slice(mount.length)}` : path, isVersioned };
 }

@@ -50,7 +50,14 @@ export const pluginHandler: ResourceHandler = {
   findWriteOnlyFields: (_, { path, data }) => {
     const [type, name, version] = path.slice(catalogPath.length + 1).split('/');
     const names = 'env' in data ? ['env'] : [];
-    return { path: `${catalogPath}/${type}/${name}`, data: { ...data, version }, version, names, alwaysSent: names };
+    return {
+      path: `${catalogPath}/${type}/${name}`,
+      data: { ...data, version },
+      version,
+      names,
+      alwaysSent: names,
+      isReplacedWhole: true,
+    };
   },
   write: async (api, { path, data }) => {
     const [type, name, version] = path.slice(catalogPath.length + 1).split('/');

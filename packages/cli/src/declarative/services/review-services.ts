@@ -74,7 +74,7 @@ export async function confirmServices(session: Session, steps: readonly PlanStep
     async ({ namespace = '', declared }) =>
       (await dryRun(session.api.inNamespace(namespace), declared, 'apply')) ?? { kind: 'unknown' },
   );
-  return applyOutcomes({ steps: services, kept: [], warnings: [], uncompared: [] }, outcomes);
+  return applyOutcomes({ steps: services, kept: [], warnings: [], writeOnly: [] }, outcomes);
 }
 
 export function isServiceStep(step: PlanStep): step is ServiceStep {

@@ -7,12 +7,14 @@ import { Secret } from '@lockstep/contract/secret';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { declaredValuesFactVersion, readDeclaredValues } from '@lockstep/engine-system/declared-values';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
+import type { AdmittedRequest } from '../../../request/admitted-request.ts';
 import { admitNestedRequest, buildNestedWrite } from '../../../request/nested-requests.ts';
 import { normalizeRequestPath } from '../../../request/routing/normalize-path.ts';
 import { resolveRoute } from '../../../request/routing/resolve-request.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
+import { type Comparison, compareValue } from './compare-value.ts';
 import { declaredNameLengthMax, declaredValuesMax } from './limits.ts';
-import { hashValue, matchesHash } from './value-hash.ts';
+import { hashValue, unknownHash } from './value-hash.ts';
 
 const compareFields = refuseNulls({
   path: textField({ description: 'API path of the object, such as auth/ldap/config', required: true }),
@@ -25,15 +27,19 @@ const compareFields = refuseNulls({
 const recordFields = {
   ...compareFields,
   ...refuseNulls({
-    unknown_fields: listField({
-      description: 'Declared write-only fields whose values are not available',
+    kept_fields: listField({
+      description: 'Declared write-only fields whose hashes stay. One without a hash is stored as unknown',
       default: [],
+    }),
+    other_fields: textField({
+      description: 'What happens to all other hashes: unconfirm before a write that replaces them, and drop after it',
+      oneOf: ['keep', 'unconfirm', 'drop'],
+      default: 'keep',
     }),
   }),
 };
 
 const keyBytes = 32;
-const unknownHash = Secret.fromText('');
 const route = createRouteFactory<SystemFact>();
 
 /** Returns the routes with which `lockstep apply` detects a change of a value that no read returns. */
@@ -47,7 +53,7 @@ export function declaredValueRoutes(runtime: Runtime): Engine {
       route.reviewed({
         operation: 'write',
         path: 'declared-values/compare',
-        summary: 'Compare write-only values with those that were last declared: same, changed or unknown',
+        summary: 'Compare write-only values with those that were last declared: same, stored, changed or unknown',
         policyCheck: 'deny-only',
         rejectsUnknownFields: true,
         fields: compareFields,
@@ -69,43 +75,49 @@ export function declaredValueRoutes(runtime: Runtime): Engine {
 type CompareRequest = FieldValues<typeof compareFields>;
 
 async function compareValues(runtime: Runtime, call: Call, request: CompareRequest): Promise<Decision<SystemFact>> {
-  const record = readDeclaredValues(call.state, admitObject(runtime, call, request));
-  const compare = async (field: string): Promise<'same' | 'changed' | 'unknown'> => {
-    if (record === undefined) return 'unknown';
-    const name = toStoredName(field, request);
-    const stored = record.values.find((one) => one.name === name);
-    // The record lists every field that was declared, so this one is new.
-    if (stored === undefined) return 'changed';
-    if (stored.hash.equals(unknownHash)) return 'unknown';
-    const keyed = { key: record.key, name, value: request.data[field] };
-    return (await matchesHash(call, keyed, stored.hash)) ? 'same' : 'changed';
-  };
-  const results: [string, string][] = [];
-  for (const field of new Set(request.fields)) results.push([field, await compare(field)]);
+  const { write, ...object } = admitObject(runtime, call, request);
+  const record = readDeclaredValues(call.state, object);
+  const stored = write.route.storedSecrets?.(write.call, write.fields as never) ?? {};
+  const results: [string, Comparison][] = [];
+  for (const field of new Set(request.fields)) {
+    const value = request.data[field];
+    const declared = { name: toStoredName(field, request), value, parsed: write.fields[field] ?? value ?? '' };
+    results.push([
+      field,
+      await compareValue(call, declared, record, Object.hasOwn(stored, field) ? stored[field] : undefined),
+    ]);
+  }
   return { reply: { data: { fields: Object.fromEntries(results) } } };
 }
 
-/** Keeps the hashes of other fields, so that removing a field from a file and adding it again writes nothing. */
 async function recordValues(
   runtime: Runtime,
   call: Call,
   request: FieldValues<typeof recordFields>,
 ): Promise<Decision<SystemFact>> {
-  const { mount, path, isLogin } = admitObject(runtime, call, request);
-  requireNames('unknown_fields', request.unknown_fields);
+  requireFactVersion(call, declaredValuesFactVersion, 'recording write-only fields');
+  const { mount, path, write } = admitObject(runtime, call, request);
+  requireNames('kept_fields', request.kept_fields);
   const record = readDeclaredValues(call.state, { mount, path });
   const key = record?.key ?? new Secret(call.random(keyBytes));
-  const hashes = new Map(request.unknown_fields.map((field) => [toStoredName(field, request), unknownHash]));
-  for (const { name, hash } of record?.values ?? []) hashes.set(name, hash);
+
+  const kept = new Set(request.kept_fields.map((field) => toStoredName(field, request)));
+  const values = new Map([...kept].map((name) => [name, { name, hash: unknownHash, isUnconfirmed: false }]));
+  for (const value of record?.values ?? []) {
+    const action = kept.has(value.name) || !hasVersion(value.name, request) ? 'keep' : request.other_fields;
+    if (action === 'keep') values.set(value.name, value);
+    if (action === 'unconfirm') values.set(value.name, { ...value, isUnconfirmed: true });
+  }
+
+  const isLogin = write.mount.view.path.startsWith('auth/');
   for (const field of new Set(request.fields)) {
     const name = toStoredName(field, request);
-    const keyed = { key, name, value: request.data[field] };
-    hashes.set(name, await hashValue(call, keyed, isLogin && field === 'password'));
+    const hash = await hashValue(call, { key, name, value: request.data[field] }, isLogin && field === 'password');
+    values.set(name, { name, hash, isUnconfirmed: false });
   }
-  if (hashes.size > declaredValuesMax)
+  if (values.size > declaredValuesMax)
     throw fieldError('fields', `would give the object more than ${declaredValuesMax} write-only fields`);
-  const values = [...hashes].map(([name, hash]) => ({ name, hash }));
-  return { facts: [{ type: 'declaredValuesRecorded', mount, path, key, values }], reply: {} };
+  return { facts: [{ type: 'declaredValuesRecorded', mount, path, key, values: [...values.values()] }], reply: {} };
 }
 
 /**
@@ -116,22 +128,18 @@ function admitObject(
   runtime: Runtime,
   call: Call,
   { path, data, fields }: CompareRequest,
-): { readonly mount: string; readonly path: string; readonly isLogin: boolean } {
-  requireFactVersion(call, declaredValuesFactVersion, 'comparing write-only fields');
+): { readonly mount: string; readonly path: string; readonly write: AdmittedRequest } {
   requireNames('fields', fields);
   if (!fields.every((field) => Object.hasOwn(data, field))) throw fieldError('fields', 'must name only fields of data');
   const request = { ...buildNestedWrite(call, normalizeRequestPath(path), data), token: call.presentedToken };
   const resolution = resolveRoute(runtime, request);
   // Asks for `update` instead of calling a plugin's existence check.
   const found = resolution.kind === 'route' ? { ...resolution, existsInPlugin: true } : resolution;
-  const { route: target, mount, storedPath } = admitNestedRequest(runtime, { request, resolution: found }, call);
+  const write = admitNestedRequest(runtime, { request, resolution: found }, call);
+  const { route: target, mount, storedPath } = write;
   if (target.isPublic || target.policyCheck !== 'capability')
     throw new LockstepError('denied', 'permission denied', { hint: 'the path is not that of an object' });
-  return {
-    mount: mount.view.id,
-    path: storedPath.slice(mount.view.path.length),
-    isLogin: mount.view.path.startsWith('auth/'),
-  };
+  return { mount: mount.view.id, path: storedPath.slice(mount.view.path.length), write };
 }
 
 function requireNames(field: string, names: readonly string[]): void {
@@ -141,4 +149,9 @@ function requireNames(field: string, names: readonly string[]): void {
 
 function toStoredName(field: string, { version }: CompareRequest): string {
   return version === '' ? field : `${field}@${version}`;
+}
+
+/** Reports whether a stored name belongs to the request's version of a plugin. Other objects have no versions. */
+function hasVersion(storedName: string, { version }: CompareRequest): boolean {
+  return (storedName.split('@')[1] ?? '') === version;
 }

@@ -11,6 +11,9 @@ export interface KeyedValue {
   readonly value: Json | undefined;
 }
 
+/** Stands for the hash of a field that is declared, but whose value was never recorded. */
+export const unknownHash: Secret = Secret.fromText('');
+
 const slowHashPrefix = '$argon2';
 
 /**

@@ -7,7 +7,7 @@ import { areRequestedCallsAllowed } from '../../../../apply/external-calls.ts';
 import type { Progress, Webhook, WebhookFact } from '../../../../apply/webhooks/facts.generated.ts';
 import { readWebhookNames, readWebhookProgress, readWebhook } from '../../../../apply/webhooks/records.ts';
 import { resolveWebhookAcl } from './webhook-acl.ts';
-import { webhookFields, writeWebhook } from './write-webhook.ts';
+import { parseSigningKey, webhookFields, writeWebhook } from './write-webhook.ts';
 import { webhookEngineSpec } from '../../../../apply/webhooks/engine.ts';
 
 const route = createRouteFactory<WebhookFact>();
@@ -48,6 +48,9 @@ function buildRoutes(runtime: TokenVerifier): readonly Route<WebhookFact>[] {
       summary: "Create or change a webhook; it receives the events that the caller's policies allow",
       fields: webhookFields,
       form: { update: 'merge' },
+      storedSecrets: ({ state }, { name, secret = '' }) => ({
+        secret: () => readWebhook(state, name)?.key?.equals(parseSigningKey(secret)) === true,
+      }),
       rejectsUnknownFields: true,
       exists: ({ state }, { name }) => readWebhook(state, name) !== undefined,
       handle: (call, values) => writeWebhook(runtime, call, values),

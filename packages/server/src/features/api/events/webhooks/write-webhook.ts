@@ -120,7 +120,7 @@ function mergeSettings(
   };
 }
 
-function parseSigningKey(secret: string): Secret {
+export function parseSigningKey(secret: string): Secret {
   const key = Buffer.from(/^whsec_([A-Za-z0-9+/]+={0,2})$/.exec(secret.trim())?.[1] ?? '', 'base64');
   if (key.length >= limits.webhookSigningKeyBytesMin && key.length <= limits.webhookSigningKeyBytesMax)
     return new Secret(key);
