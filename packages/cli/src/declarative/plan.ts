@@ -333,7 +333,7 @@ export async function applyPlanStep(base: ApiClient, step: PlanStep): Promise<vo
   });
 }
 
-/** Stores the hashes of a new resource's write-only values. Only a read of the resource shows which fields those are. */
+/** Stores the hashes of a new resource's write-only values. Only a read shows which fields those are. */
 async function recordCreation(api: ApiClient, declared: DeclaredResource): Promise<void> {
   const { read, findWriteOnlyFields } = handlers[declared.kind];
   if (findWriteOnlyFields === undefined || declared.kind === 'policy') return;
