@@ -153,7 +153,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/secret',
     'contract/secret-fields',
     'contract/until-aborted',
-    'contract/url-parts',
+    'contract/value-places',
     'contract/wire',
     'database-connection',
     'net/concurrency-limiter',

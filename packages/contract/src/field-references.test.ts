@@ -58,6 +58,91 @@ describe('in a URL', () => {
   it('refuses half of a surrogate pair', () => expect(() => expand('a://b:${V}@c', '\uD800')).toThrow('Unicode'));
 });
 
+describe('as the host of a URL', () => {
+  it.each([
+    ['pg://app@${V}:5432/app', '2001:db8::1'],
+    ['http://${V}/a', '::1'],
+    ['http://${V}', 'fe80::1%eth0'],
+    ['jdbc:postgresql://${V}/app', '::ffff:192.0.2.1'],
+    ['mongodb://${V}/app', 'a:27017,2001:DB8::1'],
+    ['http://[${V}]:80/a', '[::1]'],
+  ])('%s refuses %j, and names the brackets', (template, value) => {
+    expect(() => expand(template, value)).toThrow(/^OUT has V in a URL, (?!.*::).*brackets/);
+  });
+
+  it.each([
+    ['http://[${V}]:80/a', '2001:db8::1'],
+    ['http://${V}:80/a', '[2001:db8::1]'],
+    ['mongodb://${V}/app', 'a:1,[::1]:2,db:3'],
+    ['http://${V|raw}/a', '::1'],
+  ])('%s keeps %j', (template, value) => expect(expand(template, value)).toBe(template.replace(/\$\{.*\}/, value)));
+
+  it('refuses a value that adds a property', () => {
+    expect(() => expand('jdbc:sqlserver://${V}', 'db;encrypt=false')).toThrow('OUT has V in a URL');
+  });
+});
+
+describe('in a connection string', () => {
+  it.each([
+    ['Password=${V};', 'hunter;2', 'double quotes'],
+    ['Server=db; User ID=app; PASSWORD = ${V}\r\n', 'hunter;2', 'double quotes'],
+    ['${B:-Server=db};Password=a${V}', 'hunter;2', 'double quotes'],
+    ['Server=db;Password=${V}', ' hunter', 'double quotes'],
+    ['Server=db;Password=${V}', 'hunter ', 'double quotes'],
+    ['Server=db;Password=${V}', "'hunter'", 'double quotes'],
+    ['Server=db;Password=${V}', '=hunter', 'double quotes'],
+    ['Server=db;Password=${V}', 'hunter\n2', 'double quotes'],
+    ['Endpoint=https://a/${V};AccountKey=b', 'hunter;2', 'double quotes'],
+    ['Driver={a;b};PWD=${V}', '{hunter}', 'braces'],
+    ['DSN=a;PWD="${V}"', 'hunter;2', 'braces'],
+    ['jdbc:sqlserver://db:1433;password=${V}', 'hunter;2', 'braces'],
+    ['jdbc:db2://db:50000/app:user=${V};password=a;', 'hunter;2', 'semicolon'],
+    ['host=db password=${V}', 'hunter sslmode=disable', 'single quotes'],
+    ["dbname = 'a;b' password = ${V}", 'hunter\\2', 'single quotes'],
+    ['host=db password=${V}', "'hunter'", 'single quotes'],
+    ['password=${V} host=db', '', 'single quotes'],
+    ['password=${V:-} host=db', '', 'single quotes'],
+    ['Server=db;Password="${V}"', 'hunter""2', 'escaped already'],
+    ["host=db password='${V}'", "hunter\\'2", 'escaped already'],
+  ])('%j refuses %j, and names the remedy but not the value', (template, value, remedy) => {
+    const message = new RegExp(`^OUT has V in a connection string, (?!.*hunter).*${remedy}.*\\$\\{V\\|raw\\}`);
+    expect(() => expand(template, value)).toThrow(message);
+  });
+
+  it.each([
+    ['Server=db;Password="${V}";', `a;"b' `, `Server=db;Password="a;""b' ";`],
+    ["Server=db;Password='${V}'", `a;"b'`, `Server=db;Password='a;"b'''`],
+    ['Driver={SQL Server};PWD={${V}}', '{a;b}', 'Driver={SQL Server};PWD={{a;b}}}'],
+    ['jdbc:sqlserver://db;password={${V}};a=b', 'a}b;', 'jdbc:sqlserver://db;password={a}}b;};a=b'],
+    ["host=db password='${V}'", "a b'\\", String.raw`host=db password='a b\'\\'`],
+  ])('%s escapes %j', (template, value, expanded) => expect(expand(template, value)).toBe(expanded));
+
+  it.each([
+    ['Server=db;Password=${V};', `{p@ss w'o"rd=#\\}`],
+    ['Server=${V};Database=app', 'tcp:db\\main,1433'],
+    ['AccountName=a;AccountKey=${V}', 'YQ+/=='],
+    ['Server=db;Password=${V};', ''],
+    ['Server=db;Application Name=a${V}b', ' '],
+    ['Driver=a;PWD=${V}', "'a'"],
+    ['${V};Password=a', 'Server=db;Database=app'],
+    ['Server=db;${V}', 'Encrypt=true;Pooling=false'],
+    ['Server=db;Password=${V|raw}', '"a;b"'],
+    ['host=${V} dbname=app', '::1'],
+    ['host=db password=${V} dbname=app', `a;b'c="d`],
+    ['dbname=app${V} host=db', ''],
+    ['host=db password=${V}', ''],
+    ['host=db ${V}', 'sslmode=require port=1'],
+    // These texts are not connection strings.
+    ['password=${V}', 'a; b'],
+    ['password = ${V}', 'a; b'],
+    ['host=db\npassword=${V}\n', 'a; b'],
+    ['-Duser=a -Dpassword=${V}', 'a; b'],
+    ['user="a" password="${V}"', 'a; b'],
+    ['theme=dark; list=${V}', 'a; b'],
+    ['password=${V}; run it', 'a; b'],
+  ])('%j keeps %j', (template, value) => expect(expand(template, value)).toBe(template.replace(/\$\{.*\}/, value)));
+});
+
 describe('limits', () => {
   const chain = (length: number, format: (next: string) => string): References =>
     Object.fromEntries(Array.from({ length }, (_, at) => [`F${at}`, format(`\${F${at + 1}}`)]));
@@ -69,6 +154,11 @@ describe('limits', () => {
 
   it('expands a chain that is too long for recursion', () => {
     expect(expandReferences({ fields: { F9999: 'a' }, references: chain(9_999, String) })['F0']).toBe('a');
+  });
+
+  it.each(['a={;', 'a=";', ' ', 'a= ', "a=' ", 'a', ';'])('reads a long text of %j in linear time', (unit) => {
+    const text = unit.repeat(200_000);
+    expect(expand(`${text}=;\${V} '`, 'a')).toBe(`${text}=;a '`);
   });
 
   it('does not encode a large value for each field that is too short to hold it', () => {

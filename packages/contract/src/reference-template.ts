@@ -1,6 +1,7 @@
 // The template of a KV field that refers to other fields of its secret, such as `postgres://app:${PASSWORD}@db`.
 // Templates are stored, so later releases must accept this syntax. The console runs this code in a browser.
-import { encodeForUrl, encodeUrlComponent, fillsSeveralParts, listUrlParts, type UrlPart } from './url-parts.ts';
+import { encodeUrlComponent, fillsSeveralParts, listUrlParts } from './url-parts.ts';
+import { encodeForPlace, listValuePlaces, type ValuePlace } from './value-places.ts';
 
 /** One `${NAME}`, with an optional `|FILTER` and then an optional `:-default`. */
 export interface Reference {
@@ -60,18 +61,18 @@ export function formatReference(reference: Reference | undefined): string {
 }
 
 /**
- * Replaces each reference with its value, which is never expanded itself. In a URL, a value without a filter cannot
- * change the URL's structure.
+ * Replaces each reference with its value, which is never expanded itself. A value without a filter cannot change the
+ * structure of a URL or a connection string.
  *
  * @param findValue - Returns undefined for a missing field.
  * @param lengthMax - Bounds the result, and with it the work.
  */
 export function expandTemplate(template: Template, findValue: (name: string) => unknown, lengthMax: number): Expansion {
   const { texts, references } = template;
-  const parts = listUrlParts(texts);
+  const places = listValuePlaces(texts, 'anywhere');
   let value = texts[0] ?? '';
   for (const [at, reference] of references.entries()) {
-    const inserted = expandReference(reference, findValue(reference.name), parts[at], lengthMax - value.length);
+    const inserted = expandReference(reference, findValue(reference.name), places[at], lengthMax - value.length);
     if (inserted.kind !== 'expanded') return inserted;
     value += inserted.value + (texts[at + 1] ?? '');
   }
@@ -100,23 +101,39 @@ export function describeMissingName(name: string): string {
 function expandReference(
   reference: Reference,
   found: unknown,
-  part: UrlPart | undefined,
+  place: ValuePlace | undefined,
   lengthMax: number,
 ): Expansion {
   const { name, filter, fallback } = reference;
   const refuse = (problem: string): Expansion => ({ kind: 'refused', problem });
-  if ((found ?? '') === '' && fallback !== undefined) return { kind: 'expanded', value: fallback };
-  if (found === undefined) return refuse(`refers to ${describeMissingName(name)}, which the secret does not have`);
-  const text = formatScalar(found);
+  const usesFallback = (found ?? '') === '' && fallback !== undefined;
+  // A default is the author's own text. An empty one is checked, because an empty value can change a connection string.
+  if (usesFallback && fallback !== '') return { kind: 'expanded', value: fallback };
+  if (found === undefined && !usesFallback)
+    return refuse(`refers to ${describeMissingName(name)}, which the secret does not have`);
+  const text = usesFallback ? '' : formatScalar(found);
   if (text === undefined) return refuse(`refers to ${name}, which is not a string, a number or a boolean`);
   if (text.length > lengthMax) return { kind: 'too-long' };
-  if (filter === 'raw' || (filter ?? part) === undefined) return { kind: 'expanded', value: text };
-  if (!text.isWellFormed()) return refuse(`has ${name} in a URL, and that value is not valid Unicode`);
-  const value = filter === undefined && part !== undefined ? encodeForUrl(text, part) : encodeUrlComponent(text);
-  if (value !== undefined) return { kind: 'expanded', value };
-  return refuse(
-    `has ${name} in a URL, where that value is ambiguous: write \${${name}|url_encode} to percent-encode it, or \${${name}|raw} to insert it as it is`,
-  );
+  if (filter === 'raw') return { kind: 'expanded', value: text };
+  if ((filter ?? place?.urlPart) !== undefined && !text.isWellFormed())
+    return refuse(`has ${name} in a URL, and that value is not valid Unicode`);
+  if (filter === 'url_encode') return { kind: 'expanded', value: encodeUrlComponent(text) };
+  if (place === undefined) return { kind: 'expanded', value: text };
+
+  const insertion = encodeForPlace(text, place);
+  const rawAdvice = `\${${name}|raw} to insert it as it is`;
+  switch (insertion.kind) {
+    case 'text':
+      return { kind: 'expanded', value: insertion.text };
+    case 'ambiguous':
+      return refuse(
+        `has ${name} in a URL, where that value is ambiguous: write \${${name}|url_encode} to percent-encode it, or ${rawAdvice}`,
+      );
+    case 'refused':
+      return refuse(`has ${name} in ${insertion.within}, where that value ${insertion.problem}, or write ${rawAdvice}`);
+    default:
+      return insertion satisfies never;
+  }
 }
 
 function formatScalar(value: unknown): string | undefined {

@@ -1,14 +1,14 @@
-// Keeps a value that is inserted into a URL from changing the URL's structure (RFC 3986, section 3). References between
-// KV fields and the agent's templates both follow these rules.
+// Keeps a value that is inserted into a URL from changing the URL's structure (RFC 3986, section 3).
+import { gap, joinWithGaps } from './text-gaps.ts';
 
 /**
  * Where a value lands. `credential` is the user or the password, and `userinfo` is a user without a password.
  * `file path` is the path of a URL without a host. `parameter` is the value of a query parameter, or the fragment.
+ * `bracketed host` is between the brackets of an IPv6 address.
  */
 export type UrlPart =
-  'scheme' | 'credential' | 'userinfo' | 'host' | 'path' | 'file path' | 'parameter name' | 'parameter';
+  'scheme' | 'credential' | 'userinfo' | 'host' | 'bracketed host' | 'path' | 'file path' | 'parameter name' | 'parameter';
 
-const gap = '\0';
 /** A semicolon starts the properties of a connection string, which are not percent-encoded. */
 const urlSeparator = /[\s"'<>;]|,(?=[a-z][\w+.-]*:\/\/)/i;
 
@@ -48,7 +48,8 @@ export function encodeForUrl(value: string, part: UrlPart): string | undefined {
       return value.includes(':') ? undefined : encodeForUrl(value, 'credential');
     // A value may supply a port, or a list of hosts.
     case 'host':
-      return /[\s/?#@\\]/.test(value) ? undefined : value;
+    case 'bracketed host':
+      return /[\s/?#@\\;]/.test(value) ? undefined : value;
     // A segment may have these delimiters, and escapes.
     case 'path':
       return /[?#]/.test(value)
@@ -64,6 +65,18 @@ export function encodeForUrl(value: string, part: UrlPart): string | undefined {
     default:
       return part satisfies never;
   }
+}
+
+/**
+ * Describes an IPv6 address that would have no brackets in a URL, or two pairs. The brackets are not added, because
+ * `2001:db8::1:80` can be an address with or without a port.
+ */
+export function findBracketProblem(value: string, part: UrlPart): string | undefined {
+  if (part === 'bracketed host' && /[[\]]/.test(value)) return "has its own brackets: remove the URL's brackets";
+  const isBareAddress = (host: string): boolean => /^[\da-f]*:[\da-f]*:/i.test(host);
+  if (part === 'host' && value.split(',').some(isBareAddress))
+    return 'is an IPv6 address: enclose it in brackets, in the value or in the URL';
+  return undefined;
 }
 
 /** Reports whether `value` reads as several parts of a URL, such as a path with two segments. */
@@ -92,10 +105,6 @@ function looksEncoded(value: string, forbidden?: RegExp): boolean {
   return rest !== value && !/[^\w.~!$&'()*+,;=:/?@-]/.test(rest) && forbidden?.test(rest) !== true;
 }
 
-function joinWithGaps(texts: readonly string[]): string {
-  return texts.map((text) => text.replaceAll(gap, ' ')).join(gap);
-}
-
 interface Piece {
   readonly text: string;
   readonly part: UrlPart | undefined;
@@ -112,7 +121,7 @@ function splitUrl(word: string): readonly Piece[] {
   const pieces: Piece[] = [
     { text: scheme, part: hierarchy !== '' && /^[\w+.:\0-]*$/.test(scheme) ? 'scheme' : undefined },
     { text: userinfo, part: userinfo.includes(':') ? 'credential' : 'userinfo' },
-    { text: authority.slice(userinfo.length), part: 'host' },
+    ...splitHosts(authority.slice(userinfo.length)),
     { text: path, part: authority === '' ? 'file path' : 'path' },
   ];
   for (const parameter of query.split('&')) {
@@ -121,6 +130,10 @@ function splitUrl(word: string): readonly Piece[] {
   }
   pieces.push({ text: fragment, part: 'parameter' });
   return pieces;
+}
+
+function splitHosts(hosts: string): readonly Piece[] {
+  return hosts.split(/(?=[[\]])/).map((text) => ({ text, part: text.startsWith('[') ? 'bracketed host' : 'host' }));
 }
 
 function splitBefore(text: string, separator: RegExp): readonly [string, string] {

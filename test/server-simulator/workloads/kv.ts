@@ -78,7 +78,7 @@ function listImportedVersions(count: number): string {
   return Array.from({ length: count }, (_, index) => `"${index + 1}":{"created_time":"$time","data":{}}`).join();
 }
 
-const linkedReferences = { url: 'db://app:${key}@db', flag: '--url ${url}' };
+const linkedReferences = { url: 'db://app:${key}@db', flag: '--url ${url}', dsn: 'Server=db;Password=${key}' };
 
 export const workload: Workload = {
   weight: 4,
@@ -131,7 +131,7 @@ export const workload: Workload = {
   },
 };
 
-/** Each of these writes keeps the references, in any order. The removal must fail. */
+/** Each of these writes keeps the references, in any order. The removal and the semicolon must fail. */
 async function changeLinked(world: World, random: SeededRandom, id: number): Promise<void> {
   const { call, read } = world;
   const path = 'kv/data/linked';
@@ -141,6 +141,7 @@ async function changeLinked(world: World, random: SeededRandom, id: number): Pro
   const change = random.pick([
     () => call('patch', path, { data: { key } }),
     () => call('patch', path, { data: { key: null } }),
+    () => call('patch', path, { data: { key: `${key};Server=other` } }),
     () => call('write', path, { data }),
     () => call('write', path, { data: { key }, references: linkedReferences }),
     () => call('write', 'kv/rollback/linked', { version: Math.max(1, metadata.version - 1) }),
@@ -153,8 +154,9 @@ async function checkLinked({ read, fail }: World): Promise<void> {
   const response = await read<Secret & { references: object }>('kv/data/linked', { references: true });
   const { data, references } = response.data;
   const url = `db://app:${data['key']}@db`;
-  if (data['url'] !== url || data['flag'] !== `--url ${url}` || Object.keys(references).length !== 2)
+  if (data['url'] !== url || data['flag'] !== `--url ${url}` || Object.keys(references).length !== 3)
     fail('kv-reference/stale', response.body.toString());
+  if (String(data['dsn']).split(';').length !== 2) fail('kv-reference/structure', response.body.toString());
 }
 
 function createVersionOperations(world: World): Operations {

@@ -37,7 +37,7 @@ import {
 } from './limits.ts';
 import { parseTemplate } from '@lockstep/service/delivery/parse-template';
 import { locateError, TemplateError } from '@lockstep/service/delivery/template-error';
-import { type Chunk, encodeUrlOutputs, markOutputs, OutputValue } from './url-template.ts';
+import { type Chunk, encodeOutputs, markOutputs, OutputValue } from './encoded-outputs.ts';
 
 /**
  * Returns the content of a file.
@@ -52,7 +52,7 @@ export function renderTemplate(
 ): Buffer {
   const engine = createEngine(budget);
   const nodes = parseTemplate(text, sourceNames, engine);
-  if (text.includes('://')) markOutputs(nodes);
+  if (text.includes('://') || text.includes('=')) markOutputs(nodes);
   const variables = sourceNames && Object.fromEntries(sourceNames.map((name, index) => [name, sources[index]]));
   const context = new StrictContext(variables ?? sources[0] ?? {}, engine, budget);
   try {
@@ -136,7 +136,7 @@ function renderNodes(nodes: Template[], engine: Liquid, context: StrictContext):
   };
   toValueSync(engine.renderer.renderTemplates(nodes, context, { write, buffer: '' }));
   if (!hasMarkedOutput) return Buffer.concat(chunks.map(({ bytes }) => bytes));
-  const encoded = encodeUrlOutputs(chunks, (value) => {
+  const encoded = encodeOutputs(chunks, (value) => {
     budget.spendOn([value], processedLengthPerStep);
     budget.spendOnEscaping(value);
   });

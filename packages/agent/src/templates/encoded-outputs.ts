@@ -1,6 +1,6 @@
-// Keeps the values of a template that is a URL from changing the URL's structure. The rendered text decides where a
-// value lands, because a condition can select one of several URLs.
-import { encodeForUrl, isWholeUrl, listUrlParts, type UrlPart } from '@lockstep/contract/url-parts';
+// Keeps the values of a template that is a URL or a connection string from changing its structure. The rendered text
+// decides where a value lands, because a condition can select one of several URLs.
+import { encodeForPlace, listValuePlaces, type ValuePlace } from '@lockstep/contract/value-places';
 import { toText } from '@lockstep/service/delivery/filters';
 import { TemplateError } from '@lockstep/service/delivery/template-error';
 import { AssignTag, CaptureTag, Output, RenderError, type Template, toValueSync, TypeGuards, Value } from 'liquidjs';
@@ -25,11 +25,11 @@ export interface Chunk {
   readonly output: OutputValue | undefined;
 }
 
-/** Makes each output that is not captured write an {@link OutputValue}. */
+/** Makes each output that is neither captured nor a quoted text write an {@link OutputValue}. */
 export function markOutputs(nodes: readonly Template[]): void {
   const filteredNames = new Set<string>();
   const visit = (node: Template): void => {
-    if (node instanceof Output) markOutput(node, isFiltered(node.value, filteredNames));
+    if (node instanceof Output && !isQuotedText(node.value)) markOutput(node, isFiltered(node.value, filteredNames));
     if (node instanceof AssignTag && [...node.arguments()].some((value) => isFiltered(value, filteredNames)))
       for (const name of node.localScope()) filteredNames.add(name.content);
     if (node instanceof CaptureTag) filteredNames.add(node.variable);
@@ -39,21 +39,21 @@ export function markOutputs(nodes: readonly Template[]): void {
 }
 
 /**
- * Returns the bytes of each chunk. If the chunks are one URL, each value without a filter is encoded for its part.
+ * Returns the bytes of each chunk. If the chunks are one URL or connection string, each value without a filter is
+ * encoded for its place.
  *
  * @param charge - Called with each value before it is encoded.
- * @throws {RenderError} If such a value is ambiguous.
+ * @throws {RenderError} If such a value is ambiguous, or would change the structure.
  */
-export function encodeUrlOutputs(chunks: readonly Chunk[], charge: (text: string) => void): readonly Buffer[] {
-  const texts = listTexts(chunks);
-  const parts = (texts.length > 1 && isWholeUrl(texts) ? listUrlParts(texts) : []).values();
+export function encodeOutputs(chunks: readonly Chunk[], charge: (text: string) => void): readonly Buffer[] {
+  const places = listValuePlaces(listTexts(chunks), 'whole text').values();
   return chunks.map(({ bytes, output }) => {
-    const part = output && parts.next().value;
-    if (output === undefined || part === undefined || output.isFiltered) return bytes;
+    const place = output && places.next().value;
+    if (output === undefined || place === undefined || output.isFiltered) return bytes;
     try {
       const text = toText(output.value);
       charge(text);
-      return Buffer.from(encodeValue(text, part, output.node));
+      return Buffer.from(encodeValue(text, place, output.node));
     } catch (error) {
       throw error instanceof Error ? new RenderError(error, output.node) : error;
     }
@@ -64,6 +64,11 @@ function markOutput(node: Output, hasFilter: boolean): void {
   const render = node.render.bind(node);
   node.render = (context, emitter) =>
     render(context, { write: (value: unknown) => emitter.write(new OutputValue(value, node, hasFilter)), buffer: '' });
+}
+
+/** `{{ "{" }}` is a part of the template's own text. */
+function isQuotedText({ initial, filters }: Value): boolean {
+  return filters.length === 0 && initial.postfix.length === 1 && TypeGuards.isQuotedToken(initial.postfix[0]);
 }
 
 /** `default` only selects a value, so it does not count. */
@@ -89,13 +94,24 @@ function listTexts(chunks: readonly Chunk[]): readonly string[] {
   return [...texts, text];
 }
 
-function encodeValue(value: string, part: UrlPart, { token }: Output): string {
-  const encoded = encodeForUrl(value, part);
-  if (encoded !== undefined) return encoded;
-  throw new TemplateError(
-    `${describeOutput(token.content)} is ambiguous in a URL; ` +
-      'add the filter url_encode to percent-encode it, or the filter raw to insert it as it is',
-  );
+function encodeValue(value: string, place: ValuePlace, { token }: Output): string {
+  const insertion = encodeForPlace(value, place);
+  const name = describeOutput(token.content);
+  const rawAdvice = 'the filter raw to insert it as it is';
+  switch (insertion.kind) {
+    case 'text':
+      return insertion.text;
+    case 'ambiguous':
+      throw new TemplateError(
+        `${name} is ambiguous in a URL; add the filter url_encode to percent-encode it, or ${rawAdvice}`,
+      );
+    case 'refused':
+      throw new TemplateError(
+        `${name} is in ${insertion.within}, where that value ${insertion.problem}, or add ${rawAdvice}`,
+      );
+    default:
+      return insertion satisfies never;
+  }
 }
 
 /** Any other expression may quote a secret. */

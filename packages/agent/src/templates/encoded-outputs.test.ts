@@ -75,3 +75,24 @@ it.each([
 ])('does not change a value in %j', (text) => {
   expect(render(text, { a: 'p@ss/w#rd' })).toBe(text.replace(/\{\{.*\}\}/, 'p@ss/w#rd'));
 });
+
+it.each([
+  ['Server=db;Password={{a}};\n', 'hunter;2', 'double quotes'],
+  ['\uFEFFServer=db;Password={{ a | default: "x" }}\r\n', 'hunter;2', 'double quotes'],
+  ['jdbc:sqlserver://db;password={{a}}', 'hunter;2', 'braces'],
+  ['host=db password={{a}}', 'hunter 2', 'single quotes'],
+  ['postgresql://{{a}}:5432/app', '2001:db8::1', 'brackets'],
+])('refuses a value that changes the structure of %j', (text, a, remedy) => {
+  expect(() => render(text, { a })).toThrow(new RegExp(`^line 1 of the template: a (?!.*(hunter|db8)).*${remedy}`));
+});
+
+it.each([
+  ['Server=db;Password="{{a}}"', `Server=db;Password="a;""b'}"`],
+  ['Server=db;Password={{ a | raw }}', `Server=db;Password=a;"b'}`],
+  ['DSN=db;PWD={ {{- a }}}', `DSN=db;PWD={a;"b'}}}`],
+  ['DSN=db;PWD={{ "{" }}{{ a }}{{ "}" }}', `DSN=db;PWD={a;"b'}}}`],
+  ["host=db password='{{a}}'", String.raw`host=db password='a;"b\'}'`],
+  ['[db]\nhost=db\npassword={{a}};\n', `[db]\nhost=db\npassword=a;"b'};\n`],
+])('escapes a value only for the quotes of a connection string in %j', (text, expected) => {
+  expect(render(text, { a: `a;"b'}` })).toBe(expected);
+});
