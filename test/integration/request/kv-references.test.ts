@@ -1,9 +1,9 @@
 // Seeded property tests of references between fields, from `.env` text through the editable form to the KV engine.
 // The expected values come from the generated pieces and from the URL parser.
 import { randomBytes } from 'node:crypto';
-import { formatEnvFile } from '@lockstep/agent/format/env-file';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { kv } from '@lockstep/engine-kv/engine';
+import { formatAssignment } from '@lockstep/service/delivery/shell-syntax';
 import { isReference, resolveEditableSecret, toEditableSecret } from '@lockstep/service/editable-secret';
 import { formatEnvTemplate, parseEditedEnvFile, parseEnvFile } from '@lockstep/service/env-file';
 import { expect, test } from 'vitest';
@@ -36,9 +36,10 @@ function drawText(random: SeededRandom): string {
   return Array.from({ length: random.between(0, 5) }, () => random.pick(fragments)).join('');
 }
 
+/** Writes a line as `kv edit` does. */
 function formatLine([name, field]: readonly [string, unknown]): string {
   if (isReference(field)) return `${name}=${formatEnvTemplate(field.$reference)}\n`;
-  return formatEnvFile([{ name, value: String(field) }]);
+  return formatAssignment(name, String(field));
 }
 
 test('an imported secret follows each patch, and survives an edit that changes nothing', async () => {

@@ -8,6 +8,7 @@ import { quoteForShell } from '@lockstep/service/delivery/shell-syntax';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { formatEnvFile } from './env-file.ts';
+import { FormatError } from './variables.ts';
 
 const shells = { bash: ['--norc'], zsh: ['-f'], dash: [] } as const;
 const locales = ['en_US.UTF-8', 'zh_CN.GBK', 'zh_CN.GB18030', 'ja_JP.SHIFT_JIS', 'zh_TW.BIG5'];
@@ -23,13 +24,33 @@ function load(shell: keyof typeof shells, file: string, script: string, locale =
   return spawnSync(shell, args, { cwd: folder, env: { ...env, LC_ALL: locale }, encoding: 'utf8' }).stdout;
 }
 
+function isRefused(value: string): boolean {
+  try {
+    formatEnvFile([{ name: 'A', value }]);
+    return false;
+  } catch (error) {
+    if (!(error instanceof FormatError)) throw error;
+    return true;
+  }
+}
+
 describe('quoting', async () => {
   const units = [...Array.from('a1 \n\'"`$\\=:~;中表éáÿàÉ😀'), '$(:>ran)', '=ls'];
   const random = await fc.sample(fc.string({ unit: fc.constantFrom(...units), maxLength: 6 }), {
     numRuns: 3_000,
     seed: 1,
   });
-  const values = ["'中$(:>ran)", '=ls', 'a:=ls', '中1', "'中1", "'中1$(:>ran)", ...random];
+  const attacks = [
+    "'中$(:>ran)",
+    "'中1$(:>ran)",
+    `'中";:>ran;"`,
+    "'中`:>ran`",
+    `'中"\n# end\n:>ran\n中\n`,
+    `-%s'中"中1`,
+  ];
+  const words = ['=ls', 'a:=ls', '中1', "'中1", ...attacks, ...random];
+  // An env file refuses the other words.
+  const values = words.filter((word) => !isRefused(word));
   const variables = values.map((value, index) => ({ name: `V${index}`, value }));
   const print = `printf '%s\\0' ${variables.map(({ name }) => `"$${name}"`).join(' ')}`;
 
@@ -40,14 +61,18 @@ describe('quoting', async () => {
     }
   }, 120_000);
 
+  it('refuses only values with an apostrophe, a non-ASCII character and an expression', () => {
+    for (const word of words.filter(isRefused)) expect(word).toMatch(/^(?=.*')(?=.*\P{ASCII})(?=.*\$[a($])/su);
+  });
+
   describe.each(['bash', 'zsh', 'dash'] as const)('in %s', (shell) => {
     it.each(['C', ...locales])('keeps every value in the locale %s', (locale) => {
       const inherited = load(shell, formatEnvFile(variables), print, locale);
       expect(inherited.split('\0').slice(0, -1)).toEqual(values);
       const assigned = load(shell, formatEnvFile([{ name: 'LC_ALL', value: locale }, ...variables]), print);
       expect(assigned.split('\0').slice(0, -1)).toEqual(values);
-      const words = values.map((value) => `printf '%s\\0' ${quoteForShell(value) || "''"}\n`);
-      expect(load(shell, words.join(''), '', locale).split('\0').slice(0, -1)).toEqual(values);
+      const commands = words.map((word) => `printf '%s\\0' ${quoteForShell(word) || "''"}\n`);
+      expect(load(shell, commands.join(''), '', locale).split('\0').slice(0, -1)).toEqual(words);
     });
   });
 });

@@ -45,7 +45,6 @@ describe('formatEnvFile', () => {
   });
 
   it.each([
-    ["'中$(touch ran)", String.raw`"'中""\$(touch ran)"`],
     ["it's 中", `"it's 中"`],
     ['=ls', "'=ls'"],
     ['a:=ls', "'a:=ls'"],
@@ -53,6 +52,15 @@ describe('formatEnvFile', () => {
   ])('quotes %s for zsh and for multibyte locales', (value, quoted) => {
     expect(formatEnvFile([{ name: 'A', value }])).toBe(`A=${quoted}\n`);
   });
+
+  it.each(["'中$(touch ran)", "'中$hunter", `'中" \${hunter}`, "'中$$"])(
+    'refuses %s, which no text gives to every loader, and names the field but not the value',
+    (value) => {
+      expect(() => formatEnvFile(toVariables({ 'api-key': value }, 'APP'))).toThrow(
+        /^APP_API_KEY (?!.*(中|hunter|touch)).*lockstep run/,
+      );
+    },
+  );
 
   it('is reversed by sh', () => {
     const input = `${formatEnvFile(variables)}printf '%s\\0' ${variables.map(({ name }) => `"$${name}"`).join(' ')}`;

@@ -1,5 +1,5 @@
 import { describeReserved, findFileReservation, findReservation } from '@lockstep/service/delivery/reserved-variables';
-import { formatAssignment } from '@lockstep/service/delivery/shell-syntax';
+import { formatEnvAssignment } from './env-assignment.ts';
 import { FormatError, type Variable } from './variables.ts';
 
 type Assignment = Pick<Variable, 'name' | 'value'>;
@@ -16,6 +16,7 @@ export interface EnvFileOptions {
  * `"`, `$`, `\` and a backtick.
  *
  * @throws {ReservedNamesError} If the file would set a reserved variable without consent.
+ * @throws {FormatError} As {@link formatEnvAssignment} does.
  */
 export function formatEnvFile(
   variables: readonly Assignment[],
@@ -25,7 +26,7 @@ export function formatEnvFile(
     (variable) => findFileReservation(variable, isWindows) !== undefined && hasConsent?.(variable.name) !== true,
   );
   if (refused.length > 0) throw new ReservedNamesError(refused.map(({ name }) => name));
-  return variables.map(({ name, value }) => formatAssignment(name, value)).join('');
+  return variables.map(({ name, value }) => formatEnvAssignment(name, value)).join('');
 }
 
 /** An env file would set reserved variables. The message continues a sentence that starts with their source. */

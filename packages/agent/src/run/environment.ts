@@ -75,8 +75,12 @@ export function buildEnvFile(
   options: EnvFileVariableOptions,
 ): string {
   const variables = resolveWith(findFileReservation, mappings, getFields, options);
-  // Each reserved variable that is left has a consent.
-  return formatEnvFile(variables, { hasConsent: () => true });
+  try {
+    // Each reserved variable that is left has a consent.
+    return formatEnvFile(variables, { hasConsent: () => true });
+  } catch (error) {
+    throw error instanceof FormatError ? new MappingError(error.message) : error;
+  }
 }
 
 /**

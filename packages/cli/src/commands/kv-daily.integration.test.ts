@@ -151,6 +151,15 @@ test('kv list -r names a denied subfolder, and lists the others', async () => {
   });
 });
 
+test('kv get --format=env refuses a value that loaders would misread, and names another format', async () => {
+  await lockstep("kv put secret/misread NOTE=it's中$hunter");
+  expect(await lockstep('kv get --format=env secret/misread')).toMatchObject({
+    code: 1,
+    out: '',
+    err: expect.stringMatching(/^Error: NOTE has (?!.*hunter).*--format=json/s),
+  });
+});
+
 describe('reserved variables', () => {
   const fields = 'ENV=test PYTHONUNBUFFERED=1 JAVA_OPTS=-Xmx1g NODE_OPTIONS=--no-warnings';
 

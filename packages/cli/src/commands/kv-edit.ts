@@ -1,4 +1,3 @@
-import { formatEnvFile } from '@lockstep/agent/format/env-file';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import { describeFollowers, type References, type ReferringSecret } from '@lockstep/contract/field-references';
@@ -8,6 +7,7 @@ import {
   resolveEditableSecret,
   toEditableSecret,
 } from '@lockstep/service/editable-secret';
+import { formatAssignment } from '@lockstep/service/delivery/shell-syntax';
 import { ExpansionError, formatEnvTemplate, parseEditedEnvFile } from '@lockstep/service/env-file';
 import { listChangedFields, mergeEdit } from '@lockstep/service/field-changes';
 import type { Command } from 'commander';
@@ -187,8 +187,8 @@ function formatLine(name: string, field: unknown): string | undefined {
   const text = isReference(field) ? field.$reference : field;
   // Editors change carriage returns, and show other control characters badly.
   if (!/^[\w.-]+$/.test(name) || typeof text !== 'string' || /(?![\n\t])[\p{Cc}\p{Cs}]/u.test(text)) return undefined;
-  // No program loads the draft, so it may have reserved names.
-  if (!isReference(field)) return formatEnvFile([{ name, value: text }], { hasConsent: () => true });
+  // No program loads the draft, so it may have reserved names, and needs no form for other loaders.
+  if (!isReference(field)) return formatAssignment(name, text);
   const quoted = formatEnvTemplate(text);
   return quoted === undefined ? undefined : `${name}=${quoted}\n`;
 }

@@ -248,7 +248,8 @@ function formatSecretAsEnv(
     const isWindows = getOperatingSystem() === 'windows';
     return formatEnvFile(variables, { hasConsent: (name) => hasConsent(name, path), isWindows });
   } catch (error) {
-    if (!(error instanceof ReservedNamesError)) throw error;
+    if (!(error instanceof FormatError)) throw error;
+    if (!(error instanceof ReservedNamesError)) throw createLocalError(error.message, 'Use --format=json.');
     throw createLocalError(
       `${path} ${error.message}`,
       `If you trust everyone who can write the secret, consent once: ${formatConsentCommand(options, path, error.names)}
