@@ -47,6 +47,9 @@ export const unauthenticatedAuditFieldsMax = 8;
 /** Maximum characters per audit line. Large enough for a 1.5 MiB request after worst-case JSON escaping. */
 export const auditLineCharsMax: number = 12 * MiB;
 
+/** Bytes within which a file must have an audit line to count as a log. Fits a torn line and a whole one. */
+export const firstAuditLineBytesMax: number = 32 * MiB;
+
 /**
  * Size of the cache of HMACs for repeated values, such as issuer certificates and accessors. The cache retains up to
  * twice this many entries.

@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { type Readable, pipeline } from 'node:stream';
+import { pipeline } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import { createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -70,7 +70,7 @@ export async function* readAuditLines(file: string): AsyncGenerator<RawAuditLine
   const decoder = new StringDecoder('utf8');
   let rest = '';
   try {
-    for await (const chunk of await openStream(file)) {
+    for await (const chunk of await openAuditStream(file)) {
       const lines = (rest + decoder.write(chunk)).split('\n');
       rest = lines.pop() ?? '';
       for (const whole of lines) {
@@ -123,7 +123,8 @@ export async function* readAuditTrail(
   }
 }
 
-async function openStream(file: string): Promise<Readable> {
+/** Streams the bytes of a file, decompressed if necessary. */
+export async function openAuditStream(file: string): Promise<AsyncIterable<Buffer>> {
   const isCompressed = await isGzip(file);
   const bytes = createReadStream(file, { highWaterMark: readBytes });
   if (!isCompressed) return bytes;

@@ -98,13 +98,13 @@ async function searchFiles(
 ): Promise<void> {
   if (options.node !== undefined) throw createLocalError('--node cannot be combined with files');
   const query = buildQuery(options);
-  const { readFirstHashChainLink, sortFilesOldestFirst } = await import('@lockstep/audit/read-trail');
+  const { readFirstHashChainLink } = await import('@lockstep/audit/read-trail');
   const { formatAuditedAction, queryAuditTrail } = await import('@lockstep/audit/query-trail');
   let unreadable = 0;
   let gaps: AuditGap[] = [];
   const addGap = (gap: AuditGap): void => void gaps.push(gap);
   await withFileErrorsAsCliErrors(async () => {
-    const sorted = await sortFilesOldestFirst(files);
+    const sorted = await sortAuditFiles(files);
     let isEmpty = true;
     // Print matches as they are found, because the files may not fit in memory.
     for await (const action of queryAuditTrail(sorted, query, () => unreadable++, addGap)) {
@@ -285,6 +285,14 @@ function formatMatch(found: AuditMatch): string {
 /** Replaces control and format characters, with which an untrusted name or path could alter or reorder the line. */
 function stripControlCharacters(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Cf}]/gu, ' ');
+}
+
+/** Returns the files that the user named, oldest first. Throws if one is not an audit log. */
+export async function sortAuditFiles(files: readonly string[]): Promise<readonly string[]> {
+  const { requireAuditFile } = await import('@lockstep/audit/require-audit-file');
+  const { sortFilesOldestFirst } = await import('@lockstep/audit/read-trail');
+  for (const file of files) await requireAuditFile(file);
+  return await sortFilesOldestFirst(files);
 }
 
 /** Runs `read` and converts file system errors to one-line CLI failures. */

@@ -193,3 +193,36 @@ test.each([
 ])('rejects %s %s', async (option, value, message) => {
   expect(await audit('query', option, value, newer)).toMatchObject({ code: 1, err: expect.stringMatching(message) });
 });
+
+test.each<[string, () => string | Buffer, string]>([
+  ['zeros', () => Buffer.alloc(40 * 1024 * 1024), 'is not a Lockstep audit log'],
+  ['compressed line ends', () => gzipSync(Buffer.alloc(40 * 1024 * 1024, '\n')), 'is not a Lockstep audit log'],
+  ['a word', () => 'hunter2', 'is not a Lockstep audit log'],
+  ['another log', () => '{"time":"2026-03-01T00:00:00Z","msg":"hunter2"}\n'.repeat(2), 'is not a Lockstep audit log'],
+  ['UTF-16', () => Buffer.from(`\uFEFF${readGzipped(older)}`, 'utf16le'), 'is UTF-16'],
+])('refuses a file of %s in one line', async (_content, getContent, problem) => {
+  const file = join(folder, 'other');
+  writeFileSync(file, getContent());
+  for (const subcommand of ['query', 'verify'])
+    expect(await audit(subcommand, newer, file)).toEqual({
+      code: 1,
+      out: '',
+      err: expect.stringMatching(new RegExp(`^Error: .*other ${problem}(?!.*hunter).*\\n$`)),
+    });
+});
+
+test.each<[string, (log: string) => string, number]>([
+  ['a torn first line', (log) => log.slice(40), 2],
+  ['a torn last line', (log) => log + log.slice(0, 40), 2],
+  ['only a torn line', (log) => `@cee: ${log.slice(0, 40)}`, 0],
+  ['only the start of a torn line', (log) => log.slice(0, 3), 0],
+  ['zeros from a power failure', (log) => `${'\0'.repeat(1024 * 1024)}\n${log}`, 2],
+  ['a byte order mark and CRLF', (log) => `\uFEFF${log.replaceAll('\n', '\r\n')}`, 2],
+  ['no line', () => '', 0],
+  ['a blank line', () => '\uFEFF\r\n', 0],
+])('searches a log with %s', async (_content, change, count) => {
+  const file = join(folder, 'changed.log');
+  writeFileSync(file, change(readGzipped(older)));
+  const { code, out } = await audit('query', file);
+  expect([code, out.split('\n').length - 1]).toEqual([0, count]);
+});

@@ -8,7 +8,7 @@ import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { buildAuditDeviceCommands } from './audit-devices.ts';
 import { buildAuditHeadsCommand, type AuditChainHeadSourceFlags, loadAuditChainHeads } from './audit-heads.ts';
-import { auditFilesHelp, buildAuditQueryCommand, withFileErrorsAsCliErrors } from './audit-query.ts';
+import { auditFilesHelp, buildAuditQueryCommand, sortAuditFiles, withFileErrorsAsCliErrors } from './audit-query.ts';
 
 /** Builds the `lockstep audit` command, which manages audit devices and verifies and searches their logs. */
 export function buildAuditCommand(
@@ -38,10 +38,9 @@ function verifyCommand(connect: SessionFactory, terminal: Terminal, exitWith: (c
       // Load the latest recorded hashes before reading the audit files. Otherwise a line written in between would be
       // reported as missing.
       const heads = await loadAuditChainHeads(options, { connect, terminal, self });
-      const { sortFilesOldestFirst } = await import('@lockstep/audit/read-trail');
       const { verifyAuditTrail } = await import('@lockstep/audit/verify-trail');
       const report = await withFileErrorsAsCliErrors(
-        async () => await verifyAuditTrail(await sortFilesOldestFirst(files), heads),
+        async () => await verifyAuditTrail(await sortAuditFiles(files), heads),
       );
       terminal.print(format === 'json' ? formatJson(reportToJson(report)) : formatReport(report));
       if (report.problemCount > 0) exitWith(remoteErrorExitCode);
