@@ -273,6 +273,12 @@ export const mutants: readonly MutantRow[] = [
     ],
   ],
   [
+    'reference-adds-setting',
+    'kv',
+    'kv-reference/structure',
+    ['/contract/src/connection-string-values.ts', 'return needsQuotes(value, place)', 'return false'],
+  ],
+  [
     'rollback-repeats-next-version',
     'kv-changes',
     'kv-change/rollback',

@@ -153,10 +153,10 @@ async function changeLinked(world: World, random: SeededRandom, id: number): Pro
 async function checkLinked({ read, fail }: World): Promise<void> {
   const response = await read<Secret & { references: object }>('kv/data/linked', { references: true });
   const { data, references } = response.data;
+  if (String(data['dsn']).split(';').length !== 2) fail('kv-reference/structure', response.body.toString());
   const url = `db://app:${data['key']}@db`;
   if (data['url'] !== url || data['flag'] !== `--url ${url}` || Object.keys(references).length !== 3)
     fail('kv-reference/stale', response.body.toString());
-  if (String(data['dsn']).split(';').length !== 2) fail('kv-reference/structure', response.body.toString());
 }
 
 function createVersionOperations(world: World): Operations {
