@@ -32,6 +32,7 @@ describe('formatEnvFile', () => {
     ['SHLVL', 'other_field'],
     ['UID', 'other_field'],
     ['path', '/tmp'],
+    ['argv', 'id'],
     ['prompt', '$(touch ran)'],
     ['LC_ALL', '/tmp/locale'],
   ])('refuses %s=%s without a consent', (name, value) => {

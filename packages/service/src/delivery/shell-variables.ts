@@ -15,6 +15,8 @@ export function controlsShell(name: string, value: string | undefined): boolean 
 /** Reports whether an assignment in a file that a shell loads can run code, although no shell inherits the name. */
 export function controlsLoadingShell(name: string, value: string | undefined): boolean {
   if (searchPathNames.test(name)) return true;
+  // Zsh replaces the script's arguments, which a wrapper then runs with `exec "$@"`.
+  if (name === 'argv') return true;
   if (value === undefined) return false;
   if (loadedIntegerNames.test(name)) return !number.test(value);
   return name === 'prompt' && promptExpansion.test(value);
