@@ -24,6 +24,8 @@ describe('syntax errors and their positions', () => {
     ['/* a', 'line 1, column 1: this comment is not closed'],
     ['x = <<EOT\na\nEOT', 'line 1, column 5: heredocs are not supported'],
     ["path 'a' {}", 'line 1, column 6: unexpected character "\'"'],
+    ['path "a" {}\n\uFEFFpath "b" {}', 'line 2, column 1: unexpected invisible character U+FEFF'],
+    ['path\u200B "a" {}', 'line 1, column 5: unexpected invisible character U+200B'],
     ['}', 'line 1, column 1: unmatched "}"'],
     ['path "a"', 'line 1, column 9: "=" or "{" must follow "path"'],
     ['path "a" = 1', 'line 1, column 1: "path" has more than one key before "="'],

@@ -189,10 +189,11 @@ class Parser {
     if (digits !== undefined) return { kind: 'number', text: digits, at };
     if (this.#text.startsWith('/*', at)) this.fail(at, 'this comment is not closed');
     if (this.#text.startsWith('<<', at)) this.fail(at, 'heredocs are not supported');
-    return this.fail(
-      at,
-      `unexpected character ${quoteTruncated(String.fromCodePoint(this.#text.codePointAt(at) ?? 0))}`,
-    );
+    const codePoint = this.#text.codePointAt(at) ?? 0;
+    const character = String.fromCodePoint(codePoint);
+    if (/[\p{C}\p{Z}]/u.test(character))
+      this.fail(at, `unexpected invisible character U+${codePoint.toString(16).toUpperCase().padStart(4, '0')}`);
+    return this.fail(at, `unexpected character ${quoteTruncated(character)}`);
   }
 
   #match(pattern: RegExp): string | undefined {
