@@ -19,12 +19,13 @@ function read(file: string): Buffer {
 }
 
 function toBase64(content: Buffer): string {
-  const text = decodeLossily(content);
+  // A copy from a mail or a terminal adds blanks around the lines.
+  const lines = decodeLossily(content).split('\n');
+  const text = lines.map((line) => line.trim()).join('\n');
   // ASCII armor (RFC 9580, section 6.2): headers, a blank line, base64 data and an optional checksum.
-  const armoured =
-    /^-----BEGIN PGP PUBLIC KEY BLOCK-----\r?\n(?:.+\r?\n)*\r?\n([A-Za-z0-9+/=\r\n]+?)(?:\r?\n=.{4})?\r?\n-----END/m.exec(
-      text,
-    );
+  const armoured = /^-----BEGIN PGP PUBLIC KEY BLOCK-----\n(?:.+\n)*\n([A-Za-z0-9+/=\n]+?)(?:\n=.{4})?\n-----END/m.exec(
+    text,
+  );
   if (armoured?.[1] !== undefined) return armoured[1].replaceAll(/\s/g, '');
   return /^[A-Za-z0-9+/=\s]+$/.test(text) ? text.replaceAll(/\s/g, '') : content.toString('base64');
 }
