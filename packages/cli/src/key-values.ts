@@ -7,21 +7,33 @@ import { formatPrintable } from './output.ts';
 import type { Terminal } from './terminal.ts';
 import { decodeFieldValue, readFieldFile, readFileOrStdin } from './text-input.ts';
 
+export interface KeyValueOptions {
+  /** Parses the text of a bare `@FILE` or `-`. The default reads a JSON object. */
+  readonly parseFile?: (text: string, source: string) => JsonObject;
+  /** Keeps the line ends of `key=@file` in a credential too. */
+  readonly keepsLineEnds?: boolean;
+}
+
+/** The API's fields whose value is one line that a server compares exactly, such as `password` or `client_secret`. */
+const credentialField = /(?:^|_)(?:password|bindpass|secret|secret_key|access_key|token|jwt|accessor)$/;
+
 /**
  * Parses `key=value` arguments with Vault's syntax. `key=@file` and `key=-` read a file or stdin, and `\@` escapes a
- * leading `@`. A bare `@file.json` or `-` supplies an object, which `parseFile` reads. Values are strings, and a
- * repeated key becomes a list. If stdin is a terminal, `key=-` prompts for the value without echo.
+ * leading `@`. A bare `@file.json` or `-` supplies an object. Values are strings, and a repeated key becomes a list.
+ * If stdin is a terminal, `key=-` prompts for the value without echo. A credential from a file of one line loses the
+ * line ends that an editor has added.
  */
 export async function parseKeyValues(
   args: readonly string[],
   terminal: Terminal,
-  parseFile: (text: string, source: string) => JsonObject = parseJsonObject,
+  { parseFile = parseJsonObject, keepsLineEnds = false }: KeyValueOptions = {},
 ): Promise<JsonObject> {
-  const values: { [key: string]: Json } = {};
+  const values = new Map<string, Json | undefined>();
   for (const arg of args) {
     if (arg === '-' || arg.startsWith('@')) {
       const text = await readFileOrStdin(arg === '-' ? '-' : arg.slice(1), terminal.readStdin);
-      Object.assign(values, parseFile(text, arg === '-' ? 'stdin' : arg.slice(1)));
+      const fields = parseFile(text, arg === '-' ? 'stdin' : arg.slice(1));
+      for (const [key, value] of Object.entries(fields)) values.set(key, value);
       continue;
     }
     const at = arg.indexOf('=');
@@ -31,12 +43,15 @@ export async function parseKeyValues(
         'To read a file, put @ before its name.',
       );
     const key = arg.slice(0, at);
-    const value = await resolveValue(key, arg.slice(at + 1), terminal);
-    const before = Object.hasOwn(values, key) ? values[key] : undefined;
-    if (before === undefined) values[key] = value;
-    else values[key] = Array.isArray(before) ? [...before, value] : [before, value];
+    const given = arg.slice(at + 1);
+    const text = await resolveValue(key, given, terminal);
+    const isCredentialFile = given.startsWith('@') && credentialField.test(key);
+    const value = isCredentialFile && !keepsLineEnds ? trimSingleLine(text) : text;
+    const before = values.get(key);
+    if (before === undefined) values.set(key, value);
+    else values.set(key, Array.isArray(before) ? [...before, value] : [before, value]);
   }
-  return values;
+  return Object.fromEntries(values);
 }
 
 async function resolveValue(key: string, value: string, { readStdin, promptHidden }: Terminal): Promise<string> {
@@ -57,10 +72,15 @@ async function resolveValue(key: string, value: string, { readStdin, promptHidde
 
 /** Drops the line end that `echo` adds to a single line. Empty input is probably that of a command that failed. */
 async function readPipedValue(key: string, readStdin: Terminal['readStdin']): Promise<string> {
-  const text = await readStdin({ decode: decodeFieldValue });
-  const line = trimLineEnds(text);
-  if (line === '')
+  const value = trimSingleLine(await readStdin({ decode: decodeFieldValue }));
+  if (value === '')
     throw createLocalError(`stdin has no value for ${key}`, `To give it an empty value, write ${key}= instead.`);
+  return value;
+}
+
+/** Removes the line ends and empty lines around a single line. Text of several lines is unchanged. */
+export function trimSingleLine(text: string): string {
+  const line = trimLineEnds(text);
   return line.includes('\n') ? text : line;
 }
 

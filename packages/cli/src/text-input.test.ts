@@ -4,13 +4,16 @@ import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { listClusterFiles } from './declarative/file-options.ts';
 import { readClusterFile } from './declarative/read-file.ts';
+import { parseKeyValues } from './key-values.ts';
 import { type CliResult, createTerminal, runCli } from './run-cli.fixture.ts';
 import type { Terminal } from './terminal.ts';
 import { openTestNode, type StubRequest } from './test-node.fixture.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'text-input-'));
 let writes: StubRequest[] = [];
+let lastToken: string | undefined;
 const node = await openTestNode((request) => {
+  lastToken = request.token;
   if (request.path.includes('internal/ui/mounts'))
     return { status: 200, body: { data: { path: 'secret/', type: 'kv', options: { version: '2' } } } };
   if (request.operation === 'read') return { status: 404, body: { errors: [] } };
@@ -95,6 +98,50 @@ describe('a field from stdin or a file', () => {
   it.each(['', 'key\r\n', 'a\0b'])('keeps %j from a file', async (text) => {
     await lockstep(`kv put secret/a KEY=@${save('key.txt', text)}`);
     expect(getStored()).toEqual({ KEY: text });
+  });
+
+  it.each(['key\n', 'key\r\n\r\n', '\nkey'])('warns that kv put keeps the line ends of %j', async (text) => {
+    const { err } = await lockstep(`kv put secret/a password=@${save('key.txt', text)}`);
+    expect(getStored()).toEqual({ password: text });
+    expect(err).toContain('Warning: password keeps the line end');
+  });
+
+  it('sends a field named __proto__, which the node refuses, and does not omit it', async () => {
+    await expect(parseKeyValues(['__proto__=a', 'b=c'], createTerminal(folder, {})).then(Object.keys)).resolves.toEqual(
+      ['__proto__', 'b'],
+    );
+  });
+});
+
+describe.each(['swordfish\n', '\uFEFFswordfish\r\n', '\nswordfish\n\n'])('a credential in the file %j', (text) => {
+  it.each([
+    ['write auth/userpass/users/ann', 'password'],
+    ['write auth/ldap/config', 'bindpass'],
+    ['write auth/oidc/config', 'oidc_client_secret'],
+    ['write auth/kubernetes/config', 'token_reviewer_jwt'],
+    ['write auth/token/lookup-accessor', 'accessor'],
+    ['write aws/config/root', 'secret_key'],
+    ['patch database/config/shop', 'password'],
+    ['login --no-store --method=ldap username=ann', 'password'],
+  ])('has no line end in %s %s=@FILE', async (command, field) => {
+    await lockstep(`${command} ${field}=@${save('credential', text)}`);
+    expect(writes.at(-1)?.data).toEqual({ [field]: 'swordfish' });
+  });
+
+  it('is the token of login token=@FILE', async () => {
+    const { err } = await lockstep(`login --no-store token=@${save('token', text)}`);
+    expect([lastToken, err.includes('swordfish')]).toEqual(['swordfish', false]);
+  });
+});
+
+describe('write KEY=@FILE', () => {
+  it.each([
+    ['cubbyhole/a', 'key', 'one\n'],
+    ['cubbyhole/a', 'password', 'one\ntwo\n'],
+    ['auth/userpass/login/ann', 'password', 'one\n'],
+  ])('keeps the line ends in %s %s=%j', async (path, field, text) => {
+    await lockstep(`write ${path} ${field}=@${save('value', text)}`);
+    expect(writes.at(-1)?.data).toEqual({ [field]: text });
   });
 });
 

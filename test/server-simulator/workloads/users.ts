@@ -1,4 +1,5 @@
 // Invariants: an invitation works once, even across a rollback.
+// A password works with line ends around it.
 // A removal ends a user's password, tokens and invitation.
 // A change or reset of a password ends the other logins, including concurrent ones. A reset ends with its author.
 import { restoreAfter } from '../faults/rollbacks.ts';
@@ -49,9 +50,10 @@ export const workload: Workload = {
         const login = `auth/userpass/login/${name}`;
         await accept(name, await invite(name));
         const changed = await send(`${login}/password`, {
-          password: `${password}\n`,
+          password: `\n${password}\r\n\r\n`,
           new_password: 'another-password',
         });
+        if (changed.status === 400 && (await send(login, { password })).ok) fail('users/line-ends', 'lee');
         if (!changed.ok) return;
         if ((await send(login, { password })).ok) fail('users/former-password', 'lee');
         const orphan = await call('write', 'people/auth/token/create-orphan', {}, { token: changed.auth.client_token });

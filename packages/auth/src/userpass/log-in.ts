@@ -82,14 +82,16 @@ export async function changePassword(
 }
 
 /**
- * Returns the password if it matches, with or without its final line end. A file or a pipe adds one, and the stored
- * password may have come from the same file. A client that tried both forms itself would use two attempts.
+ * Returns the password if it matches, with or without the line ends around it. A file or a pipe adds them, and the
+ * stored password may have come from the same file. A client that tried both forms would use two attempts.
  */
 async function findVerifiedPassword(call: Call, presented: string, hash: string): Promise<string | undefined> {
   let verified: string | undefined;
   // A line end alone is kept, because an empty password never logs in.
+  const trimmed =
+    /^(?:\r?\n)*([^\r\n]+)(?:\r?\n)*$/.exec(presented)?.[1] ?? (presented.replace(/\r?\n$/, '') || presented);
   // Check every form, so that the time does not reveal the correct password of a locked-out user.
-  for (const password of new Set([presented, presented.replace(/\r?\n$/, '') || presented])) {
+  for (const password of new Set([presented, trimmed])) {
     if (await verifyPasswordInWorker(call, password, hash)) verified ??= password;
   }
   return verified;

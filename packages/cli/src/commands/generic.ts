@@ -42,7 +42,9 @@ export function buildReadWriteCommands(connect: SessionFactory): readonly Comman
       const session = connect(self);
       const { api, format, terminal } = session;
       if (args.length === 0 && options.force !== true) self.error('error: give key=value fields, or --force for none');
-      const fields = await parseKeyValues(args, terminal);
+      // A userpass login accepts both forms of a password, and the stored one may have a line end.
+      const keepsLineEnds = /(?:^|\/)auth\/.+\/login\//.test(path);
+      const fields = await parseKeyValues(args, terminal, { keepsLineEnds });
       if (!(await approveWrite(session, { operation: 'replace', path, fields }, options))) return;
       const response = await api.call('write', path, fields);
       printResponse(terminal, response, { format, field: options.field, done: `Success! Data written to: ${path}` });

@@ -12,7 +12,7 @@ import { Option } from 'commander';
 import type { CommandSession } from '../command.ts';
 import { createConsentCheck, formatConsentCommand } from '../consents.ts';
 import { CliError, createLocalError } from '../failure.ts';
-import { parseJsonObject, parseKeyValues } from '../key-values.ts';
+import { parseJsonObject, parseKeyValues, trimSingleLine } from '../key-values.ts';
 import { requireSizeWithin } from '../limits.ts';
 import { formatPrintable } from '../output.ts';
 import type { GlobalOptions } from '../settings.ts';
@@ -54,7 +54,7 @@ export async function readSecretFields(
     files.push(file);
     return Object.fromEntries(file.variables);
   };
-  const fields = await parseKeyValues(args, terminal, parseFile);
+  const fields = await parseKeyValues(args, terminal, { parseFile, keepsLineEnds: true });
   const unknown = literal.find((name) => !Object.hasOwn(fields, name));
   if (unknown !== undefined) throw createLocalError(`--literal names ${unknown}, which the input does not have`);
   for (const [, name = '', file = ''] of args.map((arg) => /^([^=]+)=@(.+)$/s.exec(arg) ?? []))
@@ -120,7 +120,7 @@ function hasValues({ variables }: EnvFile): boolean {
 
 /** Editors end a line, and an API key with a line end fails in ways that are hard to diagnose. */
 function warnOfLineEnd({ printError }: Terminal, name: string, file: string, value: unknown): void {
-  if (typeof value !== 'string' || !/^[^\n]*\n$/.test(value)) return;
+  if (typeof value !== 'string' || trimSingleLine(value) === value) return;
   printError(
     `Warning: ${formatPrintable(name)} keeps the line end at the end of ${file}. To store the value without it, write KEY=- and pipe the file.\n`,
   );

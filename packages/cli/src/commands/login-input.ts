@@ -14,10 +14,15 @@ export interface LoginInput {
 }
 
 /** Parses `key=value` arguments. Any other argument may be a password, so the error does not quote it. */
-export async function parseLoginFields(args: readonly string[], terminal: Terminal): Promise<JsonObject> {
+export async function parseLoginFields(
+  args: readonly string[],
+  terminal: Terminal,
+  method: string,
+): Promise<JsonObject> {
   if (args.some((arg) => !/^(-$|@|[^=]+=)/.test(arg)))
     throw createLocalError('each field must be of the form key=value', 'For example, write username=NAME.');
-  return await parseKeyValues(args, terminal);
+  // Userpass accepts both forms of a password, and the stored one may have a line end.
+  return await parseKeyValues(args, terminal, { keepsLineEnds: method === 'userpass' });
 }
 
 export function getLoginField({ fields }: LoginInput, name: string): string | undefined {

@@ -156,14 +156,14 @@ async function logIn(session: CommandSession, fields: JsonObject, options: Login
 async function readFields(
   session: CommandSession,
   input: readonly string[],
-  { method, fromEnv = [], prompt = [] }: LoginOptions,
+  { method = 'userpass', fromEnv = [], prompt = [] }: LoginOptions,
 ): Promise<JsonObject> {
   const { environment } = session.terminal;
   // Vault's CLI reads this variable.
   const githubToken = method === 'github' ? environment['VAULT_AUTH_GITHUB_TOKEN'] : undefined;
   const fields = {
     ...(githubToken ? { token: githubToken } : {}),
-    ...(await parseLoginFields(input, session.terminal)),
+    ...(await parseLoginFields(input, session.terminal, method)),
   };
   const added = fromEnv.map((pair) => {
     const [, name, variable = ''] = /^([\w-]+)=(\w+)$/.exec(pair) ?? [];
@@ -189,6 +189,7 @@ async function verifyToken(session: CommandSession, presented: string): Promise<
 }
 
 async function readToken(input: string | undefined, terminal: CommandSession['terminal']): Promise<string> {
+  if (input?.startsWith('@') === true) return (await readFileOrStdin(input.slice(1), terminal.readStdin)).trim();
   if (input !== undefined && input !== '-') return input.trim();
   const typed =
     input === undefined && terminal.promptHidden !== undefined

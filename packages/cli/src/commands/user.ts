@@ -170,7 +170,7 @@ async function changePassword(outer: CommandSession, pairs: readonly string[], o
   const session = { ...outer, api: outer.api.forLookup() };
   const { api, terminal } = session;
   const codes = parseMfaOptions(options.mfa ?? []);
-  const { username: named, ...fields } = await parseLoginFields(pairs, terminal);
+  const { username: named, ...fields } = await parseLoginFields(pairs, terminal, 'userpass');
   const token = named === undefined ? ((await api.call('read', 'auth/token/lookup-self')).data ?? {}) : {};
   const hadValidToken = named === undefined || (await hasValidToken(session));
   const username = named ?? getObjectField(token, 'meta')?.['username'];

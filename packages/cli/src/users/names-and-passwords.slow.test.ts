@@ -37,9 +37,19 @@ test('a chosen password loses its final line end, and its file still logs in', a
 });
 
 test('a password that was stored with a line end still needs it', async () => {
-  await admin(`write auth/userpass/users/job ${savePassword('from-a-file\n')}`);
+  const file = join(node.folder, 'job.json');
+  writeFileSync(file, JSON.stringify({ password: 'from-a-file\n' }));
+  await admin(`write auth/userpass/users/job @${file}`);
   expect([(await logIn('job', 'from-a-file\n')).code, (await logIn('job', 'from-a-file')).code]).toEqual([0, 2]);
 });
+
+test.each(['from-a-file\r\n', '\nfrom-a-file\n\n'])(
+  'a password that write reads from %j can be typed',
+  async (text) => {
+    await admin(`write auth/userpass/users/eve ${savePassword(text)}`);
+    expect([(await logIn('eve', 'from-a-file')).code, (await logIn('eve', text)).code]).toEqual([0, 0]);
+  },
+);
 
 test('a login with a line end counts as one attempt', async () => {
   const password = 'p'.repeat(72);
