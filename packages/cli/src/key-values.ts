@@ -43,15 +43,18 @@ export async function parseKeyValues(
         'To read a file, put @ before its name.',
       );
     const key = arg.slice(0, at);
-    const given = arg.slice(at + 1);
-    const text = await resolveValue(key, given, terminal);
-    const isCredentialFile = given.startsWith('@') && credentialField.test(key);
-    const value = isCredentialFile && !keepsLineEnds ? trimSingleLine(text) : text;
+    const text = await resolveValue(key, arg.slice(at + 1), terminal);
+    const value = isCredentialFile(arg) && !keepsLineEnds ? trimSingleLine(text) : text;
     const before = values.get(key);
     if (before === undefined) values.set(key, value);
     else values.set(key, Array.isArray(before) ? [...before, value] : [before, value]);
   }
   return Object.fromEntries(values);
+}
+
+/** Reports whether an argument has the form `key=@file`, and its key names a credential. */
+export function isCredentialFile(arg: string): boolean {
+  return credentialField.test(/^([^=]+)=@/.exec(arg)?.[1] ?? '');
 }
 
 async function resolveValue(key: string, value: string, { readStdin, promptHidden }: Terminal): Promise<string> {

@@ -14,6 +14,7 @@ let writes: StubRequest[] = [];
 let lastToken: string | undefined;
 const node = await openTestNode((request) => {
   lastToken = request.token;
+  if (/internal\/ui\/mounts\/(auth|aws|database)\//.test(request.path)) return { status: 200, body: { data: {} } };
   if (request.path.includes('internal/ui/mounts'))
     return { status: 200, body: { data: { path: 'secret/', type: 'kv', options: { version: '2' } } } };
   if (request.operation === 'read') return { status: 404, body: { errors: [] } };
@@ -136,8 +137,9 @@ describe.each(['swordfish\n', '\uFEFFswordfish\r\n', '\nswordfish\n\n'])('a cred
 
 describe('write KEY=@FILE', () => {
   it.each([
-    ['cubbyhole/a', 'key', 'one\n'],
-    ['cubbyhole/a', 'password', 'one\ntwo\n'],
+    ['secret/a', 'password', 'one\n'],
+    ['aws/a', 'key', 'one\n'],
+    ['aws/a', 'password', 'one\ntwo\n'],
     ['auth/userpass/login/ann', 'password', 'one\n'],
   ])('keeps the line ends in %s %s=%j', async (path, field, text) => {
     await lockstep(`write ${path} ${field}=@${save('value', text)}`);

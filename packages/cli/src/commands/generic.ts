@@ -1,8 +1,10 @@
-import { getObjectField } from '@lockstep/contract/json';
+import { getObjectField, type JsonObject } from '@lockstep/contract/json';
 import type { Command } from 'commander';
 import { addImpactOptions, approveChange, approveWrite, type ImpactOptions } from '../access/approve-change.ts';
-import { command, type SessionFactory } from '../command.ts';
-import { parseKeyValues } from '../key-values.ts';
+import type { ApiClient } from '../api.ts';
+import { command, type CommandSession, type SessionFactory } from '../command.ts';
+import { CliError } from '../failure.ts';
+import { isCredentialFile, parseKeyValues } from '../key-values.ts';
 import { formatJson, formatValue, printResponse, printKeys, replaceControlCharacters } from '../output.ts';
 
 interface FieldOption {
@@ -42,9 +44,7 @@ export function buildReadWriteCommands(connect: SessionFactory): readonly Comman
       const session = connect(self);
       const { api, format, terminal } = session;
       if (args.length === 0 && options.force !== true) self.error('error: give key=value fields, or --force for none');
-      // A userpass login accepts both forms of a password, and the stored one may have a line end.
-      const keepsLineEnds = /(?:^|\/)auth\/.+\/login\//.test(path);
-      const fields = await parseKeyValues(args, terminal, { keepsLineEnds });
+      const fields = await parseWrittenFields(session, path, args);
       if (!(await approveWrite(session, { operation: 'replace', path, fields }, options))) return;
       const response = await api.call('write', path, fields);
       printResponse(terminal, response, { format, field: options.field, done: `Success! Data written to: ${path}` });
@@ -57,6 +57,29 @@ export function buildReadWriteCommands(connect: SessionFactory): readonly Comman
     remove(connect),
     pathHelp(connect),
   ];
+}
+
+/** A credential from a file loses its line end, unless the path stores the user's own data, as `kv put` does. */
+async function parseWrittenFields(
+  { api, terminal }: CommandSession,
+  path: string,
+  args: readonly string[],
+): Promise<JsonObject> {
+  // A userpass login accepts both forms of a password, and the stored one may have a line end.
+  const isLogin = /(?:^|\/)auth\/.+\/login\//.test(path);
+  const keepsLineEnds = isLogin || (args.some(isCredentialFile) && (await storesUserData(api, path)));
+  return await parseKeyValues(args, terminal, { keepsLineEnds });
+}
+
+async function storesUserData(api: ApiClient, path: string): Promise<boolean> {
+  try {
+    const { data } = await api.forLookup().call('read', `sys/internal/ui/mounts/${path}`);
+    return ['kv', 'generic', 'cubbyhole'].includes(formatValue(data?.['type'] ?? ''));
+  } catch (error) {
+    // A token that may write to a mount may also look it up, so the write reports this error itself.
+    if (error instanceof CliError) return false;
+    throw error;
+  }
 }
 
 function remove(connect: SessionFactory): Command {
@@ -117,7 +140,7 @@ function patch(connect: SessionFactory): Command {
     .action(async (path: string, args: string[], options: WriteOptions, self: Command) => {
       const session = connect(self);
       const { api, format, terminal } = session;
-      const fields = await parseKeyValues(args, terminal);
+      const fields = await parseWrittenFields(session, path, args);
       if (!(await approveWrite(session, { operation: 'write', path, fields }, options))) return;
       const response = await api.call('patch', path, fields);
       printResponse(terminal, response, { format, field: options.field, done: `Success! Data written to: ${path}` });
