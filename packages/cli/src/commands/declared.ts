@@ -33,6 +33,7 @@ import { type ReviewedPlan, reviewPlan } from '../declarative/review-plan.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
 import { warnAboutMissingSecrets } from '../declarative/services/missing-secrets.ts';
 import { confirmServices, isServiceStep, reviewServices } from '../declarative/services/review-services.ts';
+import type { UncomparedFields } from '../declarative/write-only.ts';
 import { remoteErrorExitCode, CliError, createLocalError, runCheck } from '../failure.ts';
 import { requireCurrentNamespace } from '../namespaces.ts';
 import { collectRepeatedOption } from '../option-values.ts';
@@ -76,7 +77,9 @@ export function buildClusterFileCommands(createSession: SessionFactory): readonl
         await runCheck(session.exitWith, async () => {
           const plan = await showPlan(session, options, 'drift');
           const { steps, kept, warnings } = plan;
-          return steps.length + kept.length + warnings.length + listUndecided(plan).length > 0 ? 'found' : 'none';
+          return steps.length + kept.length + warnings.length + listUndecided(plan, ['unknown']).length > 0
+            ? 'found'
+            : 'none';
         });
       },
     ),
@@ -94,7 +97,7 @@ export function buildClusterFileCommands(createSession: SessionFactory): readonl
         await warnAboutMissingSecrets(session, applied);
         await verifyChanges(session, applied);
         requireNoKeptGrants(kept);
-        requireDecidedValues(plan);
+        if (options.keepValues !== true) requireDecidedValues(plan);
       }),
     command('export', 'print the current configuration as a cluster file, without secrets', [
       'lockstep export > cluster.yaml',
@@ -231,15 +234,15 @@ function requireNoKeptGrants(kept: readonly KeptResource[]): void {
 }
 
 /** Returns each resource with the write-only fields for which the user must choose between the file and the cluster. */
-function listUndecided(plan: Plan): readonly string[] {
+function listUndecided(plan: Plan, reasons: readonly UncomparedFields['reason'][]): readonly string[] {
   return listUncomparedFields(plan)
-    .filter(({ reason }) => reason === 'unknown')
+    .filter(({ reason }) => reasons.includes(reason))
     .map(({ declared, fields }) => formatPrintable(`${getFullPath(declared)}: ${fields.join(', ')}`));
 }
 
 /** Throws if the cluster may lack a declared value, so that `apply` never succeeds with a wrong one. */
 function requireDecidedValues(plan: Plan): void {
-  const undecided = listUndecided(plan);
+  const undecided = listUndecided(plan, ['unknown', 'denied']);
   if (undecided.length === 0) return;
   throw new CliError(
     remoteErrorExitCode,

@@ -70,3 +70,33 @@ test('undoes no rotation, and asks nothing, if the declaration has not changed s
   await restoreAfter(() => cluster.write('auth/userpass/users/rotated/password', { password: 'rotated-password' }));
   expect(await cluster.lockstep('apply', declared)).toEqual(unchanged);
 });
+
+test('writes a generated or ignored password of a user who has returned without one', async () => {
+  const users = 'auth/userpass/users';
+  const declared = {
+    objects: {
+      [`${users}/generated`]: { password: { generate: 20 } },
+      [`${users}/ignored`]: { password: 'first-password', ignore_changes: ['password'] },
+    },
+  };
+  await cluster.lockstep('apply', declared);
+  await restoreAfter(() => Promise.all(Object.keys(declared.objects).map((path) => root.send('DELETE', path))));
+  const applied = await cluster.lockstep('apply --yes', declared);
+  expect(applied).toMatchObject({ code: 0, err: expect.stringContaining('2 changed') });
+  expect(await logsIn('auth/userpass/login/ignored', { password: 'first-password' })).toBe(true);
+  expect(await cluster.lockstep('drift', declared)).toEqual(unchanged);
+});
+
+test('does not trust a hash after it has undone a rewrite of the same declaration', async () => {
+  const path = 'sys/events/webhooks/chat';
+  const build = (key: string) => ({
+    url: 'http://127.0.0.1:1/',
+    event_types: 'none',
+    secret: `whsec_${key.repeat(8)}`,
+  });
+  const declared = { objects: { [path]: build('b25l') } };
+  await cluster.lockstep('apply', declared);
+  await cluster.write(path, build('dHdv'));
+  await restoreAfter(() => cluster.lockstep(`apply --rewrite ${path}`, declared));
+  expect((await cluster.lockstep('drift', declared)).code).toBe(2);
+});

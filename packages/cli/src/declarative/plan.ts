@@ -274,7 +274,8 @@ async function planResource(api: ApiClient, declared: DeclaredResource, isNew: b
     throw createLocalError(`${declared.place}: ${path} declares no write-only field that --rewrite could write`);
   const differences = [...readable, ...(writeOnly?.differences ?? [])];
   if (differences.length === 0) return { writeOnly };
-  const obstacles = await listImpossibleChanges(api, declared, differences, current);
+  const impossible = await listImpossibleChanges(api, declared, differences, current);
+  const obstacles = [...impossible, ...(writeOnly?.obstacles ?? [])];
   const reenables = reenablesEntity(path, current, differences);
   return { step: { path, kind: 'change', differences, declared, obstacles, reenables, writeOnly }, writeOnly };
 }

@@ -263,6 +263,66 @@ test('continues with a corrected or a reverted file after the cluster has refuse
   expect(await canLogIn('refused', 'second-password')).toBe(true);
 });
 
+test.each([[{ file: join(folder, 'empty') }], ['']])(
+  'refuses to replace a password with the empty %j',
+  async (empty) => {
+    writeFileSync(join(folder, 'empty'), '');
+    const declared = declareUser('blank', { password: 'first-password' });
+    await cluster.lockstep('apply', declared);
+    const refused = await cluster.lockstep('apply --yes', declareUser('blank', { password: empty }));
+    expect(refused).toMatchObject({ code: 1, err: expect.stringContaining('password is empty') });
+    expect(await cluster.lockstep('apply', declared)).toEqual(unchanged);
+  },
+);
+
+test('fails if its token may not compare a password', async () => {
+  await cluster.lockstep('apply', declareUser('foreign', { password: 'first-password' }));
+  const token = await createToken('creator', 'path "auth/userpass/*" { capabilities = ["read", "create"] }');
+  const changed = declareUser('foreign', { password: 'second-password' });
+  expect((await cluster.lockstep('apply', changed, token)).code).toBe(2);
+  expect((await cluster.lockstep('apply --keep-values', changed, token)).code).toBe(0);
+});
+
+test('a write of all fields neither replaces nor removes a value that nobody has chosen', async () => {
+  const path = 'auth/whole/config';
+  await cluster.write('sys/auth/whole', { type: 'kubernetes' });
+  await cluster.write(path, { ...kubernetes, token_reviewer_jwt: 'stored' });
+  const moved = { ...kubernetes, kubernetes_host: 'https://127.0.0.1:2' };
+  const apply = (line: string, more: object) => cluster.lockstep(line, { objects: { [path]: { ...moved, ...more } } });
+  const refusal = { code: 1, err: expect.stringContaining('token_reviewer_jwt') };
+  expect(await apply('apply --keep-values', { token_reviewer_jwt: 'declared' })).toMatchObject(refusal);
+  expect(await apply('apply', {})).toMatchObject(refusal);
+  const stored = { objects: { [path]: { ...kubernetes, token_reviewer_jwt: 'stored' } } };
+  expect(await cluster.lockstep('drift', stored)).toEqual(unchanged);
+  expect((await apply(`apply --rewrite ${path}`, { token_reviewer_jwt: 'declared' })).code).toBe(0);
+  expect((await apply('apply', { token_reviewer_jwt: '' })).code).toBe(0);
+  expect(await cluster.node.client.read(path, 'data.token_reviewer_jwt_set')).toBe(false);
+});
+
+test('undoes no rotation after a file without the password has changed another write-only field', async () => {
+  const path = 'database/config/two';
+  await cluster.lockstep('apply', declare(path, { ...connection, password: 'first' }));
+  await cluster.write(path, { password: 'rotated', verify_connection: false });
+  expect((await cluster.lockstep('apply', declare(path, { ...connection, api_token: 'new' }))).code).toBe(0);
+  expect(await listPlannedFields(declare(path, { ...connection, api_token: 'new', password: 'first' }))).toEqual([]);
+});
+
+test('takes over an object that was created with options which no read returns', async () => {
+  await cluster.write('sys/mounts/codes', { type: 'totp' });
+  const key = { generate: true, issuer: 'Shop', account_name: 'ann', key_size: 32 };
+  await cluster.write('codes/keys/ann', key);
+  expect(await cluster.lockstep('apply', { objects: { 'codes/keys/ann': key } })).toEqual(unchanged);
+});
+
+test("only a token with sudo can test a guess against a user's own password", async () => {
+  await cluster.write('auth/userpass/users/own', { password: 'own-password' });
+  const body = { path: 'auth/userpass/users/own', data: { password: 'own-password' }, fields: ['password'] };
+  const token = await createToken('updater', 'path "auth/userpass/*" { capabilities = ["update"] }');
+  const compared = await cluster.node.call('POST', 'sys/declared-values/compare', { token, body });
+  expect(compared.body['data']).toEqual({ fields: { password: 'unknown' } });
+  expect(await cluster.write('sys/declared-values/compare', body)).toEqual({ fields: { password: 'stored' } });
+});
+
 test('leaves a generated or ignored password alone', async () => {
   await cluster.lockstep('apply', declareUser('generated', { password: { generate: 20 } }));
   expect(await cluster.lockstep('apply', declareUser('generated', { password: { generate: 20 } }))).toEqual(unchanged);

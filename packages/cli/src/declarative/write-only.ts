@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField } from '@lockstep/contract/json';
 import type { FieldDifference } from '@lockstep/reports/diff-fields';
 import type { ApiClient } from '../api.ts';
-import { CliError } from '../failure.ts';
+import { CliError, createLocalError } from '../failure.ts';
 import type { DeclaredResource } from './declared-resource.ts';
 import type { WriteOnlyFields } from './kinds/resource-handler.ts';
 
@@ -22,6 +22,8 @@ export interface WriteOnlyPlan {
   /** True if the write can replace the value of a write-only field, including one that the file no longer declares. */
   readonly replacesValues: boolean;
   readonly uncompared: readonly UncomparedFields[];
+  /** The reasons why the resource must not be written. */
+  readonly obstacles: readonly string[];
 }
 
 /** Write-only fields of which a plan cannot say whether they differ. */
@@ -29,11 +31,14 @@ export interface UncomparedFields {
   readonly declared: DeclaredResource;
   readonly fields: readonly string[];
   /** `unknown`: either the file or the cluster may have the newer value, so the user must choose. */
-  readonly reason: 'unknown' | 'unresolved' | 'denied';
+  readonly reason: (typeof uncomparedReasons)[number];
 }
 
-/** The server's `Comparison`, or the reason why there is none. */
+const uncomparedReasons = ['unknown', 'unresolved', 'denied'] as const;
+
 type FieldState = 'changed' | 'same' | 'stored' | UncomparedFields['reason'];
+/** The server's answer, which its `compare-value.ts` explains, or the reason why there is none. */
+type Comparison = FieldState | 'unset';
 
 /** The fields that say whose credential a field is, or who receives it. The stored value does not fit another. */
 const credentialTargets: ReadonlyMap<string, readonly string[]> = new Map([
@@ -57,36 +62,95 @@ export async function planWriteOnlyFields(
   readable: { readonly current: JsonObject; readonly differences: readonly FieldDifference[] },
 ): Promise<WriteOnlyPlan> {
   const { current, differences } = readable;
-  const states = await compareFields(api, declared, found);
-  const isChanged = (name: string): boolean => {
-    if (differences.some(({ field }) => credentialTargets.get(name)?.includes(field))) return true;
-    const state = states.get(name);
-    if (state === undefined) return false;
-    const isUnset = current[`${name}_set`] === false && found.data[name] !== '';
-    return state === 'changed' || isUnset || declared.rewrites === true;
-  };
-  const changed = found.names.filter(isChanged);
-  const isWritten = changed.length + differences.length > 0;
-  const sent = found.names.filter((name) => changed.includes(name) || (isWritten && found.alwaysSent.includes(name)));
-  const unsent = [...states].filter(([name]) => !sent.includes(name));
-  const isAccepted = (state: FieldState): boolean =>
-    state === 'stored' || (state === 'unknown' && declared.keepsValues === true);
-  const accepted = unsent.filter(([, state]) => isAccepted(state)).map(([name]) => name);
-  const uncompared = [...Map.groupBy(unsent, ([, state]) => state)].flatMap(([reason, group]) =>
-    reason === 'same' || reason === 'stored' || reason === 'changed' || isAccepted(reason)
-      ? []
-      : [{ declared, reason, fields: group.map(([name]) => name) }],
+  const compared = await compareFields(api, declared, found);
+  const states = new Map(
+    found.names.map((name) => [name, decideField(name, compared(name), { declared, found, ...readable })]),
   );
+  const select = (...wanted: readonly FieldState[]): readonly string[] =>
+    [...states].filter(([, state]) => wanted.includes(state)).map(([name]) => name);
+
+  const changed = select('changed');
+  requireNonEmptyValues(declared, found, changed);
+  const isWritten = changed.length + differences.length > 0;
+  const repeated = isWritten ? found.alwaysSent.filter((name) => !changed.includes(name)) : [];
+  const sent = [...changed, ...repeated];
+  const isUnsent = (name: string): boolean => !sent.includes(name);
+
+  const accepted = (declared.keepsValues === true ? select('stored', 'unknown') : select('stored')).filter(isUnsent);
+  const uncompared = uncomparedReasons
+    .map((reason) => ({
+      declared,
+      reason,
+      fields: select(reason).filter((name) => isUnsent(name) && !accepted.includes(name)),
+    }))
+    .filter(({ fields }) => fields.length > 0);
+  const overwritten = select('unknown').filter((name) => repeated.includes(name));
+  const removed = isWritten && found.isReplacedWhole ? listUndeclaredValues(current, found) : [];
   return {
     declared,
     found,
     differences: changed.map((field) => ({ field, now: undefined, wanted: found.data[field] ?? null })),
     sent,
-    omitted: found.names.filter((name) => !sent.includes(name)),
+    omitted: found.names.filter(isUnsent),
     recorded: [...sent.filter((name) => declared.generated?.has(name) !== true), ...accepted],
     replacesValues: changed.length > 0 || (isWritten && found.isReplacedWhole),
     uncompared,
+    obstacles: [
+      ...overwritten.map(
+        (name) => `a change would also replace ${name}, which may be newer in the cluster: pass --rewrite`,
+      ),
+      ...removed.map((name) => `a change would remove ${name}: declare it, or declare it as '' to remove it`),
+    ],
   };
+}
+
+interface FieldContext {
+  readonly declared: DeclaredResource;
+  readonly found: WriteOnlyFields;
+  readonly current: JsonObject;
+  readonly differences: readonly FieldDifference[];
+}
+
+/** Combines the server's comparison of a field with what the file and the options say about it. */
+function decideField(
+  name: string,
+  comparison: Comparison,
+  { declared, found, current, differences }: FieldContext,
+): FieldState {
+  if (differences.some(({ field }) => credentialTargets.get(name)?.includes(field))) return 'changed';
+  // A restore can bring back a user without a password, which then is written as for a new one.
+  if (isUnmanaged(declared, name)) return comparison === 'unset' ? 'changed' : 'same';
+  const isUnset = comparison === 'unset' || (current[`${name}_set`] === false && found.data[name] !== '');
+  if (isUnset || declared.rewrites === true) return 'changed';
+  // An option such as `key_size` has had its effect, and is no value that the cluster could lack.
+  return comparison === 'unknown' && found.options.includes(name) ? 'stored' : comparison;
+}
+
+function isUnmanaged({ generated, ignored }: DeclaredResource, name: string): boolean {
+  return generated?.has(name) === true || ignored?.includes(name) === true;
+}
+
+/** A pipeline passes a missing secret as an empty variable, and a write ignores an empty password. */
+function requireNonEmptyValues(
+  declared: DeclaredResource,
+  { data }: WriteOnlyFields,
+  changed: readonly string[],
+): void {
+  const empty = changed.find(
+    (name) =>
+      data[name] === '' && !declared.unresolved?.has(name) && (declared.hidden.has(name) || name === 'password'),
+  );
+  if (empty !== undefined)
+    throw createLocalError(
+      `${empty} is empty`,
+      'Give it a value, or list it in ignore_changes to keep the current one.',
+    );
+}
+
+/** Lists the write-only fields that a read shows to have a value, and that the file omits. */
+function listUndeclaredValues(current: JsonObject, { data }: WriteOnlyFields): readonly string[] {
+  const set = Object.keys(current).filter((name) => name.endsWith('_set') && current[name] === true);
+  return set.map((name) => name.slice(0, -'_set'.length)).filter((name) => !Object.hasOwn(data, name));
 }
 
 /**
@@ -108,7 +172,7 @@ export async function recordPlannedValues(api: ApiClient, plan: WriteOnlyPlan): 
     ...toRequest(declared, found),
     fields: recorded,
     kept_fields: listConstantFields(declared, found),
-    other_fields: replacesValues ? 'drop' : 'keep',
+    other_fields: replacesValues && found.isReplacedWhole ? 'drop' : 'keep',
   });
 }
 
@@ -130,23 +194,22 @@ export function omitFields(fields: JsonObject, names: readonly string[]): JsonOb
   return Object.fromEntries(Object.entries(fields).filter(([name]) => !names.includes(name)));
 }
 
-/** Returns the state of each field that is neither generated nor ignored. */
+/** Returns a function that gives the comparison of each field. */
 async function compareFields(
   api: ApiClient,
   declared: DeclaredResource,
   found: WriteOnlyFields,
-): Promise<ReadonlyMap<string, FieldState>> {
-  const { generated, ignored, unresolved } = declared;
-  const managed = found.names.filter((name) => generated?.has(name) !== true && ignored?.includes(name) !== true);
-  const fields = managed.filter((name) => unresolved?.has(name) !== true);
+): Promise<(name: string) => Comparison> {
+  const fields = found.names.filter(
+    (name) => declared.unresolved?.has(name) !== true && (name === 'password' || !isUnmanaged(declared, name)),
+  );
   const response = fields.length === 0 ? {} : await send(api, 'compare', { ...toRequest(declared, found), fields });
-  const getState = (name: string): FieldState => {
+  return (name) => {
     if (!fields.includes(name)) return 'unresolved';
     if (typeof response === 'string') return response;
-    const state = getObjectField(response, 'fields')?.[name];
-    return state === 'same' || state === 'stored' || state === 'changed' ? state : 'unknown';
+    const answer = getObjectField(response, 'fields')?.[name];
+    return answer === 'same' || answer === 'stored' || answer === 'changed' || answer === 'unset' ? answer : 'unknown';
   };
-  return new Map(managed.map((name) => [name, getState(name)]));
 }
 
 function toRequest({ unresolved }: DeclaredResource, { path, data, version }: WriteOnlyFields): JsonObject {

@@ -61,7 +61,7 @@ export const externalKeyHandler: ResourceHandler = {
   comparableFields: ({ data }) => omitFields(data, uncomparedFields),
   findWriteOnlyFields: (_, { path, data }) => {
     const names = credentialFields.filter((field) => field in data);
-    return { path, data, names, alwaysSent: names, isReplacedWhole: true };
+    return { path, data, names, alwaysSent: names, options: [], isReplacedWhole: true };
   },
   write: async (api, { path, data }, current = {}) => {
     const missing = credentialFields.find((field) => current[field] !== undefined && data[field] === undefined);

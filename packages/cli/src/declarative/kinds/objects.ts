@@ -65,11 +65,13 @@ export const genericResourceHandler: ResourceHandler = {
       isInPlugin || schema?.acceptsOtherFields || Object.keys(fields).some((name) => isDeclaredSecret(fields, name));
     if (kind === 'policy' || (names.length === 0 && hasSecrets !== true)) return undefined;
     // A plugin need not mark its secrets, and a free-form field cannot be marked.
+    const options = names.filter(
+      (name) => !isInPlugin && Object.hasOwn(fields, name) && !isDeclaredSecret(fields, name),
+    );
     const canOmit = (name: string): boolean =>
-      !required.includes(name) &&
-      (isInPlugin || (keepsOmittedFields && (isDeclaredSecret(fields, name) || !Object.hasOwn(fields, name))));
+      !required.includes(name) && (isInPlugin || (keepsOmittedFields && !options.includes(name)));
     const alwaysSent = names.filter((name) => !canOmit(name));
-    return { path, data, names, alwaysSent, isReplacedWhole: !isInPlugin && !keepsOmittedFields };
+    return { path, data, names, alwaysSent, options, isReplacedWhole: !isInPlugin && !keepsOmittedFields };
   },
   write: async (api, { path, data }, current) => {
     // The transit engine ignores a write to an existing encryption key, so update the key's `/config` path instead.

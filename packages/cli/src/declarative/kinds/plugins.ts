@@ -56,6 +56,7 @@ export const pluginHandler: ResourceHandler = {
       version,
       names,
       alwaysSent: names,
+      options: [],
       isReplacedWhole: true,
     };
   },

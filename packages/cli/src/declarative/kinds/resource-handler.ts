@@ -35,6 +35,8 @@ export interface WriteOnlyFields {
   readonly names: readonly string[];
   /** Those of `names` that every write must carry. The others keep their values if they are omitted. */
   readonly alwaysSent: readonly string[];
+  /** Those of `names` that are no secrets, such as the size of a key to generate. */
+  readonly options: readonly string[];
   /** True if a write resets the write-only fields that it omits. */
   readonly isReplacedWhole: boolean;
 }

@@ -8,10 +8,11 @@ import { matchesHash, unknownHash } from './value-hash.ts';
 /**
  * - `same`: this value was last declared. The cluster may have rotated it since.
  * - `stored`: no hash decides, but the object holds this value.
- * - `changed`: another value was last declared, or the object has none.
+ * - `changed`: another value was last declared.
+ * - `unset`: the object has no value.
  * - `unknown`: no hash decides, and the object holds another value, or cannot tell.
  */
-export type Comparison = 'same' | 'stored' | 'changed' | 'unknown';
+export type Comparison = 'same' | 'stored' | 'changed' | 'unset' | 'unknown';
 
 interface Declaration {
   /** The name under which its hash is stored. */
@@ -29,7 +30,7 @@ export async function compareValue(
   stored: StoredSecrets[string],
 ): Promise<Comparison> {
   const text = typeof declared.parsed === 'string' ? declared.parsed : JSON.stringify(declared.parsed);
-  if (stored === '' && text !== '') return 'changed';
+  if (stored === '' && text !== '') return 'unset';
   const byHash = record === undefined ? 'unknown' : await compareWithHash(call, declared, record);
   if (byHash !== 'unknown' || stored === undefined) return byHash;
   const isStored = typeof stored === 'string' ? Secret.fromText(stored).equals(Secret.fromText(text)) : await stored();

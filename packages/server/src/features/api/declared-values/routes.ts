@@ -53,7 +53,8 @@ export function declaredValueRoutes(runtime: Runtime): Engine {
       route.reviewed({
         operation: 'write',
         path: 'declared-values/compare',
-        summary: 'Compare write-only values with those that were last declared: same, stored, changed or unknown',
+        summary:
+          'Compare write-only values with those that were last declared: same, stored, changed, unset or unknown',
         policyCheck: 'deny-only',
         rejectsUnknownFields: true,
         fields: compareFields,
@@ -148,7 +149,9 @@ function requireNames(field: string, names: readonly string[]): void {
 }
 
 function toStoredName(field: string, { version }: CompareRequest): string {
-  return version === '' ? field : `${field}@${version}`;
+  // These two set one credential, so each replaces the other's hash.
+  const name = field === 'password_hash' ? 'password' : field;
+  return version === '' ? name : `${name}@${version}`;
 }
 
 /** Reports whether a stored name belongs to the request's version of a plugin. Other objects have no versions. */
