@@ -16,7 +16,7 @@ const node = await openTestNode((request) => {
   lastToken = request.token;
   if (/internal\/ui\/mounts\/(auth|aws|database)\//.test(request.path)) return { status: 200, body: { data: {} } };
   if (request.path.includes('internal/ui/mounts'))
-    return { status: 200, body: { data: { path: 'secret/', type: 'kv', options: { version: '2' } } } };
+    return { status: 200, body: { request_id: '1', data: { path: 'secret/', type: 'kv', options: { version: '2' } } } };
   if (request.operation === 'read') return { status: 404, body: { errors: [] } };
   writes.push(request);
   return { status: 200, body: { data: { version: 1 } } };
