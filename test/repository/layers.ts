@@ -247,6 +247,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'reports',
     'seal',
     'server',
+    'service/delivery/shell-syntax',
     'service/editable-secret',
     'service/env-file',
     'spiffe',
