@@ -61,7 +61,7 @@ export function listRegistrationEdits(kind: ScaffoldKind, name: string): readonl
     text: `export { ${name}Engine } from '@lockstep/${module}/engine';\n`,
   });
   const addToPruneTest = (text: string): TextInsertion => ({
-    path: 'packages/cli/src/declarative/prune/undeclared.slow.test.ts',
+    path: 'packages/cli/src/config/cluster-file/prune/undeclared.slow.test.ts',
     before: "  'mounts/database': ",
     text: `  ${text},\n`,
   });

@@ -24,7 +24,7 @@ export const generatorTasks: Tasks = {
   },
   'cli-docs': {
     file: vitest,
-    args: ['run', 'packages/cli/src/reference-page.test.ts', '--update'],
+    args: ['run', 'packages/cli/src/program/reference-page.test.ts', '--update'],
     summary: 'Update docs/reference/cli.md from the commands',
   },
   'config-docs': {

@@ -10,14 +10,14 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   // Redis accounts cannot authenticate with a certificate.
   'packages/engine-database/src/tls.external.test.ts': 1,
   // CI does not install SeaweedFS. The same tests run against moto.
-  'packages/cli/src/snapshots/stores/backup-store.external.test.ts': 2,
+  'packages/cli/src/cluster/snapshot/stores/backup-store.external.test.ts': 2,
   // CI does not install the OpenTelemetry Collector.
   'test/integration/telemetry/traces.external.test.ts': 1,
   // An npm registry mirror may not support `npm audit`.
   'test/install/install.test.ts': 1,
   // Only root can give a link to another user, and the gate does not require root.
   'packages/agent/src/directory/workload-directory.linux.test.ts': isRoot ? 0 : 4,
-  'packages/cli/src/hosts/agent-files.test.ts': isRoot ? 0 : 1,
+  'packages/cli/src/workloads/agent/agent-files.test.ts': isRoot ? 0 : 1,
 };
 
 /** Returns the test files of the suites, relative to the repository root. */

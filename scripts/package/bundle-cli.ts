@@ -43,7 +43,7 @@ function replaceServerCode(): Plugin {
     'this command needs the Lockstep server, and this is the CLI package',
     `Install the server archive, lockstep-${readManifest(repositoryRoot).version}-linux-ARCH.tar.gz, or run npm run install:user in a checkout. On Windows, do that in WSL.`,
   ];
-  const code = `throw new (require(${JSON.stringify(join(source, 'failure.ts'))}).CliServerMissingError)(...${JSON.stringify(error)});`;
+  const code = `throw new (require(${JSON.stringify(join(source, 'program/failure.ts'))}).CliServerMissingError)(...${JSON.stringify(error)});`;
   return {
     name: 'replace-server-code',
     resolveId: (specifier) =>

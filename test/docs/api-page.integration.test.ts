@@ -34,7 +34,7 @@ it('the API reference and the list of sudo paths are current (npm run generate -
   for (const [file, text] of pages)
     await expect(text).toMatchFileSnapshot(join(repositoryRoot, 'docs/reference', file));
   await expect(renderSudoPaths(operations)).toMatchFileSnapshot(
-    join(repositoryRoot, 'packages/cli/src/sudo-paths.generated.ts'),
+    join(repositoryRoot, 'packages/cli/src/connection/sudo-paths.generated.ts'),
   );
   const files = readdirSync(join(repositoryRoot, 'docs/reference/api'));
   expect(

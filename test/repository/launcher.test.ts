@@ -39,7 +39,7 @@ test('the packaged command names the package that provides a missing libatomic',
 test.each([
   ['scripts/package/lockstep.sh', 'export NAME="${NAME:-VALUE}"'],
   ['scripts/run.mjs', "NAME: 'VALUE'"],
-  ['packages/cli/src/up/user-unit.ts', 'Environment=NAME=VALUE'],
+  ['packages/cli/src/cluster/up/user-unit.ts', 'Environment=NAME=VALUE'],
 ])('%s gives a node the environment of the benchmarks', (file, form) => {
   const source = readFileSync(join(import.meta.dirname, '../..', file), 'utf8');
   for (const [name, value] of Object.entries(nodeJsEnvironment))

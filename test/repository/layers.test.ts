@@ -179,7 +179,7 @@ describe('imports', () => {
     const loaded = new Set(['packages/cli/src/main.ts']);
     for (const path of loaded)
       for (const edge of internalEdges) if (edge.from === path && isLoaded(edge)) loaded.add(edge.to);
-    expect(loaded).toContain('packages/cli/src/commands/kv.ts');
+    expect(loaded).toContain('packages/cli/src/api/kv/kv.ts');
     const forbidden = internalEdges.filter((edge) => loaded.has(edge.from) && isLoaded(edge) && isServerCode(edge.to));
     expect(formatEdges(forbidden)).toEqual([]);
   });

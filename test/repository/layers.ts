@@ -399,10 +399,10 @@ export const folderImportRules: readonly FolderImportRule[] = [
 /** CLI files that may import server code, because they start a node or access its data directory or snapshots. */
 export const cliFilesAllowedToImportServer: readonly RegExp[] = [
   // The `debug` command imports only the server's tar encoder.
-  /^packages\/cli\/src\/commands\/debug\.ts$/,
+  /^packages\/cli\/src\/cluster\/debug\/debug\.ts$/,
   /^packages\/cli\/src\/(.*\/)?(server|dev)(-command)?\.ts$/,
-  /^packages\/cli\/src\/commands\/(break-glass|snapshot|cluster-bootstrap|cluster-recover|region-promote|region-failback|time|up)\.ts$/,
-  /^packages\/cli\/src\/(snapshots|bootstrap|up)\//,
+  /^packages\/cli\/src\/cluster\/(break-glass\/break-glass|members\/cluster-recover|region\/region-(promote|failback)|time\/time)\.ts$/,
+  /^packages\/cli\/src\/(cluster\/(snapshot|bootstrap|server|up)|config\/validate)\//,
   // Tests may start a real node.
   /\.test\.ts$/,
 ];

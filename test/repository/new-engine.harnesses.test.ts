@@ -86,7 +86,7 @@ const logIn = async (body: { readonly [name: string]: unknown }): Promise<number
   (await node.call('POST', 'auth/badge/login', { body, token: '' })).status;
 
 it('changes at most two files of the product outside its own folders and generated files', () => {
-  const pruneTest = 'packages/cli/src/declarative/prune/undeclared.slow.test.ts';
+  const pruneTest = 'packages/cli/src/config/cluster-file/prune/undeclared.slow.test.ts';
   const server = ['package.json', 'src/engines.ts'].map((file) => `packages/server/${file}`);
   expect(Object.fromEntries(changedFiles)).toEqual({
     engine: ['ARCHITECTURE.md', pruneTest, ...server],

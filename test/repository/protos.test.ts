@@ -133,7 +133,9 @@ describe('generated codecs', () => {
     expect(
       listFilesByExtension(['.ts'], ['packages'])
         // `npm run generate -- api-docs` writes the list of sudo paths.
-        .filter((path) => path.endsWith('.generated.ts') && path !== 'packages/cli/src/sudo-paths.generated.ts')
+        .filter(
+          (path) => path.endsWith('.generated.ts') && path !== 'packages/cli/src/connection/sudo-paths.generated.ts',
+        )
         .toSorted(),
     ).toEqual([...modules.keys(), ...apiFiles.keys()].filter((path) => path.endsWith('.ts')).toSorted());
   });

@@ -7,10 +7,10 @@ export interface TidyException {
 
 /** The files that may match the text of a message, and whose text it is. */
 const matchedMessages: { readonly [path: string]: string } = {
-  'cli/src/api.ts': 'a warning has no code, so the server and the CLI share its prefix as a constant',
-  'cli/src/commands/login-oidc.ts': "Vault's API returns an error code of RFC 8628 as the message",
+  'cli/src/connection/api.ts': 'a warning has no code, so the server and the CLI share its prefix as a constant',
+  'cli/src/access/login/login-oidc.ts': "Vault's API returns an error code of RFC 8628 as the message",
   'importer/src/status/check-credentials.ts': "the source Vault's",
-  'cli/src/request-failure.ts': "Node's and OpenSSL's",
+  'cli/src/connection/request-failure.ts': "Node's and OpenSSL's",
   'console/src/components/notices.tsx': 'shows the command in the hint of a denial as a link',
   'core/src/log/disk-failure.ts': "LevelDB's and RocksDB's",
   'database-plugin/src/conformance.ts': "checks that a plugin's errors contain no password",
@@ -114,7 +114,7 @@ export const tidyExceptions: readonly TidyException[] = [
 
   {
     rule: 'file-name',
-    path: 'packages/cli/src/token-helper.ts',
+    path: 'packages/cli/src/connection/token-helper.ts',
     because: "named after Vault's token_helper setting",
   },
   {
@@ -129,7 +129,7 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'yaml-parsing',
-    path: 'packages/cli/src/hosts/agent-files.ts',
+    path: 'packages/cli/src/workloads/agent/agent-files.ts',
     because: "edits the agent's own file, after the bounded parser has accepted it",
   },
   {
@@ -239,7 +239,7 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'inheritance',
-    path: 'packages/cli/src/command-properties.ts',
+    path: 'packages/cli/src/program/command-properties.ts',
     because: "Commander's commands have no field for an application's data, and are extended with a subclass",
   },
   {

@@ -52,7 +52,7 @@ const keyParsers = [
   // This file parses only the TLS files that a user or an operator names, never those of a request.
   /^packages\/client\/src\/tls-files\.ts$/,
   // This file parses only a file that the user of the CLI names.
-  /^packages\/cli\/src\/node-certificate\.ts$/,
+  /^packages\/cli\/src\/cluster\/seal\/node-certificate\.ts$/,
   // This file receives only the keys of a SPIFFE mount, which has validated those of federated domains.
   /^packages\/agent\/src\/socket\/jwt-svids\.ts$/,
   // This file runs in a child process that has a timeout.

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { createSessionFactory } from './command.ts';
+import { createSessionFactory } from './program/command.ts';
 import { commandGroups } from './command-groups.ts';
-import { buildProgram } from './program.ts';
-import type { Terminal } from './terminal.ts';
-import { runCli } from './run-cli.fixture.ts';
+import { buildProgram } from './program/program.ts';
+import type { Terminal } from './program/terminal.ts';
+import { runCli } from './program/run-cli.fixture.ts';
 
 const ignore = (): void => undefined;
 const terminal: Terminal = {

@@ -4,11 +4,11 @@ import { isatty } from 'node:tty';
 import { stdin } from 'node:process';
 import { createInterface } from 'node:readline/promises';
 import { openUrl } from '@lockstep/platform/open-url';
-import { promptHidden } from './prompt-hidden.ts';
-import { run } from './program.ts';
-import type { Terminal } from './terminal.ts';
-import { readStdinText } from './text-input.ts';
-import { describeUnexpectedError } from './unexpected-error.ts';
+import { promptHidden } from './program/prompt-hidden.ts';
+import { run } from './program/program.ts';
+import type { Terminal } from './program/terminal.ts';
+import { readStdinText } from './program/text-input.ts';
+import { describeUnexpectedError } from './program/unexpected-error.ts';
 
 const terminal: Terminal = {
   print: (line) => process.stdout.write(line),

@@ -77,7 +77,9 @@ export function listSettingPlaces(texts: readonly string[]): readonly (SettingPl
 export function escapeForSetting(value: string, place: SettingPlace): Insertion {
   switch (place.kind) {
     case 'address':
-      return value.includes(';') ? refuse('would end the address: remove its semicolon') : { kind: 'text', text: value };
+      return value.includes(';')
+        ? refuse('would end the address: remove its semicolon')
+        : { kind: 'text', text: value };
     case 'quoted':
       return escapeWithinQuotes(value, place);
     case 'unquoted':
@@ -150,9 +152,7 @@ function escapeWithinQuotes(value: string, { dialect, closingMark }: QuotedPlace
   const withoutEscapes = isLibpq ? value.replace(/\\['\\]/g, '') : value.replaceAll(closingMark.repeat(2), '');
   // `it''s` may be a password, or the escaped form of `it's`.
   const looksEscaped = withoutEscapes !== value && escape(withoutEscapes) === withoutEscapes;
-  return looksEscaped
-    ? refuse('may be escaped already: choose another value')
-    : { kind: 'text', text: escape(value) };
+  return looksEscaped ? refuse('may be escaped already: choose another value') : { kind: 'text', text: escape(value) };
 }
 
 function refuse(problem: string): Insertion {

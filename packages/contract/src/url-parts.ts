@@ -7,7 +7,15 @@ import { gap, joinWithGaps } from './text-gaps.ts';
  * `bracketed host` is between the brackets of an IPv6 address.
  */
 export type UrlPart =
-  'scheme' | 'credential' | 'userinfo' | 'host' | 'bracketed host' | 'path' | 'file path' | 'parameter name' | 'parameter';
+  | 'scheme'
+  | 'credential'
+  | 'userinfo'
+  | 'host'
+  | 'bracketed host'
+  | 'path'
+  | 'file path'
+  | 'parameter name'
+  | 'parameter';
 
 /** A semicolon starts the properties of a connection string, which are not percent-encoded. */
 const urlSeparator = /[\s"'<>;]|,(?=[a-z][\w+.-]*:\/\/)/i;

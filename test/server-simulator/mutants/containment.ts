@@ -92,7 +92,7 @@ export const mutants: readonly MutantRow[] = [
     'users',
     'users/earlier-login',
     ['/userpass/log-in.ts', 'uid: generateUid(call), ', ''],
-    ['/login/login.ts', '!changesPassword || ', 'true || '],
+    ['/request/login/login.ts', '!changesPassword || ', 'true || '],
   ],
   ['reset-ignores-changed-user', 'users', 'users/outdated-reset', ['/users/invitations.ts', '=== userVersion', '> 0']],
   [

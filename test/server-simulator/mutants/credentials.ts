@@ -93,7 +93,7 @@ export const mutants: readonly MutantRow[] = [
     'pending-login-ignores-role',
     'logins',
     'wrongly-allowed/mfa/former-role',
-    ['/login/login.ts', 'if (deferred !== undefined) requireCurrentRole', 'if (false) requireCurrentRole'],
+    ['/request/login/login.ts', 'if (deferred !== undefined) requireCurrentRole', 'if (false) requireCurrentRole'],
   ],
   [
     'nested-groups-ignored',

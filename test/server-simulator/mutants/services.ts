@@ -54,7 +54,7 @@ export const mutants: readonly MutantRow[] = [
     'services',
     'delivery/login',
     [
-      '/login/login.ts',
+      '/request/login/login.ts',
       '} = confineServiceLogin(runtime, call, login.grant, login.subjects);',
       '} = { grant: login.grant, subjectFacts: [] };',
     ],
