@@ -67,7 +67,7 @@ const keyParsers = [
   /^packages\/server\/src\/features\/cluster\/members\/pinned-request\.ts$/,
   /^packages\/server\/src\/node\/bootstrap\/(join-cluster|node-identity)\.ts$/,
   /^packages\/server\/src\/node\/open-members\.ts$/,
-  /^packages\/server\/src\/node\/listener-certificate\.ts$/,
+  /^packages\/server\/src\/node\/config\/listener-certificate\.ts$/,
 ];
 
 /** The code that reads files which users supply. */
@@ -79,7 +79,7 @@ const ownFileReaders = /^packages\/agent\/src\/(config\/accounts|workload\/(save
 
 /** The pipeline, the entry points that start it, and the dispatchers of node routes. */
 const handlerCallers =
-  /\/src\/(request\/(steps\/|probe-pipeline|nested-requests)|listeners\/|node\/(node\.ts|node-routes|node-diagnostics|api-listeners|workers\/)|background\/member-queries)/;
+  /\/src\/(request\/(steps\/|probe-pipeline|nested-requests)|listeners\/|node\/(node\.ts|routes\/node-routes|routes\/node-diagnostics|api-listeners|workers\/)|background\/member-queries)/;
 
 /** Files that call an engine for the server or another mount, and so without a client. */
 const internalCallers =

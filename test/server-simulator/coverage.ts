@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Engine } from '@lockstep/contract/engine';
 import type { RoutePattern } from '@lockstep/contract/route-table';
 import { registeredEngines } from '@lockstep/server/apply/mount-engines';
-import { nodeRoutes } from '@lockstep/server/node/node-routes';
+import { nodeRoutes } from '@lockstep/server/node/routes/node-routes';
 import { findNodeRoute } from '@lockstep/server/request/node-route';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { getContext } from './cluster.ts';

@@ -43,7 +43,7 @@ import { UseWriter } from '@lockstep/server/features/access/inventory/uses/use-w
 import { type NodeComponents, NodeFeatures } from '@lockstep/server/node/open-features';
 import { Metrics } from '@lockstep/server/telemetry/metrics/metrics';
 import { CeremonyRequestHandler } from '@lockstep/server/features/cluster/seals/ceremony-rpc';
-import { nodeRoutes } from '@lockstep/server/node/node-routes';
+import { nodeRoutes } from '@lockstep/server/node/routes/node-routes';
 import { clearUnsavedUses } from '@lockstep/server/disk/unsaved-uses-file';
 import { type LeaderTask, LeaderTaskRunner } from '@lockstep/server/background/leader-tasks';
 

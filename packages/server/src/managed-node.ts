@@ -13,7 +13,7 @@ import { recordRootToken } from './features/cluster/seals/record-root-token.ts';
 import { requestDeadlineMs } from './limits.ts';
 import type { ConfigSource, DynamicMembershipConfig } from './node/config/config.ts';
 import { formatLocalUrl } from './node/config/listener-config.ts';
-import { autoInitialize } from './node/initialize-node.ts';
+import { autoInitialize } from './node/routes/initialize-node.ts';
 import { canServeReads } from './node/node-context.ts';
 import type { RunningNode } from './node/running-node.ts';
 import { createSnapshotSource, type SnapshotSource } from './node/snapshot-source.ts';

@@ -23,7 +23,7 @@ import { storeUseBatch } from '@lockstep/server/features/access/inventory/uses/s
 import { UseSweeper } from '@lockstep/server/features/access/inventory/uses/use-sweeper';
 import { sweepExpiredRecords } from '@lockstep/server/features/api/cleanup/sweep';
 import { toHostFactRecord } from '@lockstep/server/features/api/cleanup/sweep-mounts';
-import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
+import { prepareClusterInitialization } from '@lockstep/server/node/routes/initialize-cluster';
 import { findScope, readScope, rootScope, type Scope } from '@lockstep/server/request/scope';
 import type { ObservedUse } from '@lockstep/server/request/inventory/observed-use';
 import type { QueuedUse } from '@lockstep/server/request/inventory/use-queue';

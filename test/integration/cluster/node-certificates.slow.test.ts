@@ -4,7 +4,7 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateClusterCa, issueNodeCertificate } from '@lockstep/server/features/cluster/members/cluster-ca';
 import { bootstrapCluster } from '@lockstep/server/node/bootstrap/bootstrap-cluster';
-import { requestRenewal } from '@lockstep/server/node/certificate-rpc';
+import { requestRenewal } from '@lockstep/server/node/tls/certificate-rpc';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem, parsePemBlocks } from '@lockstep/contract/pem';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -9,7 +9,7 @@ import { ExpiryBackpressure, listLimitedGroups } from '@lockstep/server/features
 import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/api/cleanup/sweep';
 import { ScheduledJobWorker } from '@lockstep/server/features/api/scheduler/scheduled-job-worker';
 import { registerOverdueWorkGauges } from '@lockstep/server/features/api/usage/backlog-gauges';
-import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
+import { prepareClusterInitialization } from '@lockstep/server/node/routes/initialize-cluster';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { Metrics } from '@lockstep/server/telemetry/metrics/metrics';
 import { clusterMounts, internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';

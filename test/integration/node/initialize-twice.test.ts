@@ -8,7 +8,10 @@ import { createEmptyMemoryLogImage, type MemoryLogImage } from '@lockstep/core/l
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { afterEach, expect, test } from 'vitest';
 import { encodeControlEntry } from '@lockstep/server/apply/control-entry';
-import { type ClusterInitialization, prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
+import {
+  type ClusterInitialization,
+  prepareClusterInitialization,
+} from '@lockstep/server/node/routes/initialize-cluster';
 import {
   openRecordReplayNode,
   type RecordReplayNode,

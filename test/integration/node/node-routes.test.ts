@@ -1,5 +1,5 @@
 import type { Operation } from '@lockstep/contract/engine';
-import { matchNodeRoute, nodeRoutes } from '@lockstep/server/node/node-routes';
+import { matchNodeRoute, nodeRoutes } from '@lockstep/server/node/routes/node-routes';
 import { createNodeRouteFactory, type NodeRouteDescription, needsSudo } from '@lockstep/server/request/node-route';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';

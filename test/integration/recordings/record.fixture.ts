@@ -9,7 +9,7 @@ import { encodeMembershipChange } from '@lockstep/core/raft/membership-codec';
 import { encodeMembers } from '@lockstep/core/raft/member-list-codec';
 import type { Entry, Membership, MembershipChange, SnapshotMeta } from '@lockstep/core/raft/types';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
-import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
+import { prepareClusterInitialization } from '@lockstep/server/node/routes/initialize-cluster';
 import { writeSnapshotFile } from '../../support/snapshot-files.fixture.ts';
 import {
   openRecordReplayNode,

@@ -12,7 +12,7 @@ import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
 import { InstanceStorage } from '@lockstep/server/features/api/plugins/instance-storage';
-import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
+import { prepareClusterInitialization } from '@lockstep/server/node/routes/initialize-cluster';
 import { runEffectSteps } from '@lockstep/server/request/effect-steps';
 import { resolveMount } from '@lockstep/server/request/routing/resolve-mount';
 import { rootScope } from '@lockstep/server/request/scope';

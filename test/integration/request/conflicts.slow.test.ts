@@ -14,7 +14,7 @@ import { cubbyholePrefix } from '@lockstep/engine-system/cubbyhole/keys';
 import { policyEngine } from '@lockstep/policy/engine';
 import { policyStorageKey } from '@lockstep/policy/keys';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
-import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
+import { prepareClusterInitialization } from '@lockstep/server/node/routes/initialize-cluster';
 import type { Runtime } from '@lockstep/server/request/runtime/runtime';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { accessorIndexKey, tokenStorageKey } from '@lockstep/auth/token/keys';

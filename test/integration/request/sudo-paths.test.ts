@@ -10,7 +10,7 @@ import type { TestNode } from '../../support/cluster/test-node.ts';
 import { pluginRoutes } from '@lockstep/server/features/api/plugins/plugin-routes';
 import { createReloadRoutes } from '@lockstep/server/features/api/plugins/reload-route';
 import { capabilityRoutes } from '@lockstep/server/features/api/capabilities/capability-routes';
-import { nodeRoutes } from '@lockstep/server/node/node-routes';
+import { nodeRoutes } from '@lockstep/server/node/routes/node-routes';
 import { needsSudo as isSudoRoute } from '@lockstep/server/request/node-route';
 
 /**

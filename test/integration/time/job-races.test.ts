@@ -12,7 +12,7 @@ import { buildMountCleanupBatches, hasMountCleanupWork } from '@lockstep/server/
 import { buildHostFact, readFailures, buildDoneFact } from '@lockstep/server/features/api/scheduler/job-facts';
 import { ScheduledJobWorker } from '@lockstep/server/features/api/scheduler/scheduled-job-worker';
 import { TimerRunner } from '@lockstep/server/features/api/scheduler/timer-runner';
-import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
+import { prepareClusterInitialization } from '@lockstep/server/node/routes/initialize-cluster';
 import { rootScope } from '@lockstep/server/request/scope';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { generateClusterCa, issueNodeCertificate } from '@lockstep/server/features/cluster/members/cluster-ca';
-import { renewMemberCertificate } from '@lockstep/server/node/certificate-issuer';
+import { renewMemberCertificate } from '@lockstep/server/node/tls/certificate-issuer';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem } from '@lockstep/contract/pem';

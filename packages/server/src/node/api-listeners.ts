@@ -10,7 +10,7 @@ import type { Listener } from '../listeners/listener.ts';
 import type { PortSharing } from '../listeners/port-sharing.ts';
 import type { RejectedRequestHandler, RequestHandler } from '../request/api-request.ts';
 import type { ListenerConfig, NodeConfig } from './config/config.ts';
-import { streamedUploadPaths } from './node-routes.ts';
+import { streamedUploadPaths } from './routes/node-routes.ts';
 import type { TurnScheduler } from '../request/overload/turn-scheduler.ts';
 
 export type ApiListenerSettings = Pick<NodeConfig, 'http' | 'grpc' | 'hasConsole' | 'clusterId'> & PortSharing;

@@ -1,8 +1,8 @@
 import { raftWaitDuringShutdownMs, backgroundWorkShutdownTimeoutMs } from '../limits.ts';
 import { createJoinCredentialsSource } from './open-members.ts';
-import { startCertificateReloaders } from './certificate-reloader.ts';
-import { startCaConfigMapPublisher } from './publish-ca.ts';
-import { startCertificateRenewal } from './certificate-renewal.ts';
+import { startCertificateReloaders } from './config/certificate-reloader.ts';
+import { startCaConfigMapPublisher } from './tls/publish-ca.ts';
+import { startCertificateRenewal } from './tls/certificate-renewal.ts';
 import { registerCertificateGauges } from '../telemetry/metrics/certificate-gauges.ts';
 import type { ApiListenerHooks, ApiListeners, startApiListeners } from './api-listeners.ts';
 import { readLastSnapshotSave } from '../features/cluster/snapshots/last-save.ts';
@@ -16,7 +16,7 @@ import {
   createRejectedRequestHandler,
 } from './node.ts';
 import { getMembersIndex, type NodeContext } from './node-context.ts';
-import { isDraining, isServing, startHealthReporting } from './node-health.ts';
+import { isDraining, isServing, startHealthReporting } from './health/node-health.ts';
 import { type RequestWorkersOptions, startRequestWorkers } from './workers/request-workers.ts';
 import { readResourceLimits } from './workers/resource-limits.ts';
 import { chooseWorkerCount } from './workers/worker-count.ts';

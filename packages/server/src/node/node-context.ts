@@ -8,12 +8,12 @@ import { isExcludedFromCluster, createExcludedNodeError } from '../features/clus
 import { createCorruptStateError } from '@lockstep/storage/corruption-marker';
 import type { MemberQuery } from '../background/member-queries.ts';
 import type { RecordedLoginFailure } from '../request/audit/login-failures.ts';
-import type { CertificateReloader } from './certificate-reloader.ts';
-import type { CertificateRequestHandler } from './certificate-rpc.ts';
+import type { CertificateReloader } from './config/certificate-reloader.ts';
+import type { CertificateRequestHandler } from './tls/certificate-rpc.ts';
 import type { NodeConfig } from './config/config.ts';
-import type { PipelineMonitor } from './pipeline-monitor.ts';
-import type { ReadinessMonitor } from './readiness.ts';
-import type { StateRepair } from './state-repair.ts';
+import type { PipelineMonitor } from './health/pipeline-monitor.ts';
+import type { ReadinessMonitor } from './health/readiness.ts';
+import type { StateRepair } from './health/state-repair.ts';
 import type { Runtime } from '../request/runtime/runtime.ts';
 import type { RootLogger } from '../telemetry/log.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';

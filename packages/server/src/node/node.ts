@@ -9,9 +9,9 @@ import { requestDeadlineMs, requestsInFlightMax } from '../limits.ts';
 import { canServeReads, type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
 import type { NodeCall, NodeReply, NodeRoute } from '../request/node-route.ts';
-import { authorizeNodeRequest } from './authorize-node-request.ts';
-import { isDraining } from './node-health.ts';
-import { matchNodeRoute } from './node-routes.ts';
+import { authorizeNodeRequest } from './routes/authorize-node-request.ts';
+import { isDraining } from './health/node-health.ts';
+import { matchNodeRoute } from './routes/node-routes.ts';
 import { authenticatesConnection } from '../request/authorize/authenticate.ts';
 import { classifyRequest } from '../request/classify-request.ts';
 import { LoadShedder } from '../request/overload/load-shedder.ts';
@@ -23,7 +23,7 @@ import { requestsLoggedPerSecondMax } from '../telemetry/limits.ts';
 import { LogRateLimiter } from '../telemetry/log-rate-limiter.ts';
 import { getTurnKey, createRootOnlyError, type MaybeScopedRequest, rootScope } from '../request/scope.ts';
 import { parseWrapTtl } from '../request/credentials/wrapping-token.ts';
-import { chargeNodeRequest, mayBeNamespacedNodeRequest, resolveNodeRequestScope } from './scope-node-request.ts';
+import { chargeNodeRequest, mayBeNamespacedNodeRequest, resolveNodeRequestScope } from './routes/scope-node-request.ts';
 import { warnUnlessReplicated } from '../request/standby/await-standby.ts';
 
 /** Creates the request handler that the HTTP and gRPC listeners share. */

@@ -18,16 +18,16 @@ import { NodeStateMachine } from '../apply/state-machine.ts';
 import { AuditedAutopilotHost, createSystemStateGetter } from '../features/cluster/members/audited-autopilot-host.ts';
 import { postWithPinnedCa } from '../features/cluster/members/pinned-request.ts';
 import { createBootstrapCaReader } from './open-members.ts';
-import { createMetricsSource } from './metrics-source.ts';
+import { createMetricsSource } from './health/metrics-source.ts';
 import { Metrics } from '../telemetry/metrics/metrics.ts';
-import { PipelineMonitor } from './pipeline-monitor.ts';
-import { ReadinessMonitor } from './readiness.ts';
+import { PipelineMonitor } from './health/pipeline-monitor.ts';
+import { ReadinessMonitor } from './health/readiness.ts';
 import { startPromotion } from './start-promotion.ts';
-import { stepDown } from './step-down.ts';
+import { stepDown } from './routes/step-down.ts';
 import { startListeners } from './listen.ts';
-import { autoInitialize } from './initialize-node.ts';
+import { autoInitialize } from './routes/initialize-node.ts';
 import { type NodeContext, getClusterName, requireNodeCanServeReads } from './node-context.ts';
-import { defineDiagnosticQueries } from './node-diagnostics.ts';
+import { defineDiagnosticQueries } from './routes/node-diagnostics.ts';
 import {
   campaignIfOnlyMember,
   openConsensus,
@@ -55,14 +55,14 @@ import type { StateScrubber } from '@lockstep/storage/state-scrubber';
 import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-handlers.ts';
 import { LoginFailureLog } from '../request/audit/login-failures.ts';
 import { createReplicatedLog } from '../request/replication/replicated-log.ts';
-import { StateRepair } from './state-repair.ts';
+import { StateRepair } from './health/state-repair.ts';
 import { compactLog, startStateSync } from './state-sync.ts';
 import { TurnScheduler } from '../request/overload/turn-scheduler.ts';
 import { ClusterLoginGuard } from '../features/cluster/hsm-logins/cluster-login-guard.ts';
 import type { RunningNode } from './running-node.ts';
 import { NodeFeatures } from './open-features.ts';
 import type { RegionPromoter } from '../features/cluster/regions/promotion/region-promoter.ts';
-import { nodeRoutes } from './node-routes.ts';
+import { nodeRoutes } from './routes/node-routes.ts';
 
 /**
  * Starts a node, opening its components in dependency order: disk, peers, consensus, listeners.

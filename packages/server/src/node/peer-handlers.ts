@@ -1,7 +1,7 @@
 import { MemberQueries } from '../background/member-queries.ts';
 import { CeremonyRequestHandler } from '../features/cluster/seals/ceremony-rpc.ts';
 import { type RootLogger, toErrorLogFields } from '../telemetry/log.ts';
-import { CertificateRequestHandler } from './certificate-rpc.ts';
+import { CertificateRequestHandler } from './tls/certificate-rpc.ts';
 
 export interface PeerRequestHandlers {
   readonly ceremonyHandler: CeremonyRequestHandler;

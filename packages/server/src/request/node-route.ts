@@ -7,8 +7,8 @@ import type { MaybeScopedRequest } from './scope.ts';
 import { type RouteDeclaration, type RouteFactory, withShorthands } from '@lockstep/contract/inventory';
 
 /**
- * Who may call a node-local route. `node/authorize-node-request.ts` enforces the rule before the handler runs. A sealed
- * node serves only `public` routes, and the holder of the metrics token.
+ * Who may call a node-local route. `node/routes/authorize-node-request.ts` enforces the rule before the handler runs.
+ * A sealed node serves only `public` routes, and the holder of the metrics token.
  */
 export type NodeAccess =
   /** Anyone. The request is not audited. */

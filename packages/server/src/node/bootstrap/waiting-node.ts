@@ -20,9 +20,9 @@ import { generateNodeKey, createSelfSignedCertificate } from '../../features/clu
 import { autoJoinRequestField } from '../../features/cluster/members/auto-join/handle-auto-join.ts';
 import { openAutoJoinRequest, sealAutoJoinResponse } from '../../features/cluster/members/auto-join/protocol.ts';
 import { listAdvertisedHosts } from '../../features/cluster/members/hosts.ts';
-import { startCertificateReloaders } from '../certificate-reloader.ts';
-import { getHealthStatusCode, healthFields } from '../health-status.ts';
-import { streamedUploadPaths } from '../node-routes.ts';
+import { startCertificateReloaders } from '../config/certificate-reloader.ts';
+import { getHealthStatusCode, healthFields } from '../health/health-status.ts';
+import { streamedUploadPaths } from '../routes/node-routes.ts';
 import { joinCluster } from './join-cluster.ts';
 import { decodeJoinToken, type JoinToken } from '../../features/cluster/members/join-token.ts';
 import type { NodeIdentity } from './node-identity.ts';

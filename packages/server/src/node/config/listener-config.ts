@@ -9,7 +9,7 @@ import {
   createConfigSectionSchema,
 } from '../../config-reader.ts';
 import { type FileSetting, readReferencedKeyPair } from '../../config-tls-files.ts';
-import { findCertificateProblem } from '../listener-certificate.ts';
+import { findCertificateProblem } from './listener-certificate.ts';
 import { proxySettingSchemas, toProxyConfig } from './proxy-config.ts';
 
 /** OpenSSL's name of each TLS group, by its name in OpenBao, which is that of Go's `tls.CurveID`. */

@@ -15,7 +15,7 @@ import type { RuntimeFeatures } from '../../request/runtime-features.ts';
 import type { KeyringSource } from '../../request/client-held-value-encryptor.ts';
 import { RequestAuditor } from '../../request/audit/request-auditor.ts';
 import type { UseQueue } from '../../request/inventory/use-queue.ts';
-import { nodeRoutes } from '../node-routes.ts';
+import { nodeRoutes } from '../routes/node-routes.ts';
 import type { MainThreadClient } from './main-thread-client.ts';
 import { canRunInWorker, createMountChangedError, isWorkerRoute } from './worker-routes.ts';
 import type { TurnScheduler } from '../../request/overload/turn-scheduler.ts';

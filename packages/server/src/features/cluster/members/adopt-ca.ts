@@ -10,7 +10,7 @@ import { clusterCaPemLengthMax, retainedClusterCasMax } from './limits.ts';
 
 /**
  * Makes the CA of a restored snapshot the cluster CA, so that the clients of a lost cluster need no change. Each node
- * then replaces its certificate (`node/certificate-renewal.ts`).
+ * then replaces its certificate (`node/tls/certificate-renewal.ts`).
  * Peers verify keys, so the CA admits no node of the lost cluster.
  */
 export const adoptCaRoute: Route<SystemFact> = createRouteFactory<SystemFact>().reviewed({

@@ -10,14 +10,14 @@ import { isCorruptionError } from '@lockstep/storage/state-database';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { measureState } from '@lockstep/storage/state-directory';
 import { beginRebuild, finishRebuild, isRebuildUnfinished } from '@lockstep/storage/state-rebuild';
-import { decodeControlEntry } from '../apply/control-entry.ts';
-import type { DataDirectory } from '../disk/data-directory.ts';
-import { formatMebibytes } from '../disk/disk-errors.ts';
-import { rebuildPollIntervalMs, rebuildRestartsMax } from '../disk/limits.ts';
-import { RestoreFileStore } from '../features/cluster/snapshots/restore/restore-file-store.ts';
-import { type Logger, logTaskFailure } from '../telemetry/log.ts';
-import type { NodeConfig } from './config/config.ts';
-import { hasPeers } from './open-consensus.ts';
+import { decodeControlEntry } from '../../apply/control-entry.ts';
+import type { DataDirectory } from '../../disk/data-directory.ts';
+import { formatMebibytes } from '../../disk/disk-errors.ts';
+import { rebuildPollIntervalMs, rebuildRestartsMax } from '../../disk/limits.ts';
+import { RestoreFileStore } from '../../features/cluster/snapshots/restore/restore-file-store.ts';
+import { type Logger, logTaskFailure } from '../../telemetry/log.ts';
+import type { NodeConfig } from '../config/config.ts';
+import { hasPeers } from '../open-consensus.ts';
 
 export interface StateRepairOptions {
   readonly config: NodeConfig;

@@ -1,6 +1,11 @@
-import { readinessCheckIntervalMs, readinessGraceMs, healthCheckWaitForReadyMs, requestDeadlineMs } from '../limits.ts';
-import type { LogWriter } from '../request/runtime-interfaces.ts';
-import type { SealController } from '../apply/seal-controller.ts';
+import {
+  readinessCheckIntervalMs,
+  readinessGraceMs,
+  healthCheckWaitForReadyMs,
+  requestDeadlineMs,
+} from '../../limits.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
+import type { SealController } from '../../apply/seal-controller.ts';
 
 /**
  * Tracks whether this node has a leader and has caught up, by completing a linearizable read at a fixed interval.

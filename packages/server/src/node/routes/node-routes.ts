@@ -1,24 +1,24 @@
 import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type RouteMatch, RouteTable } from '@lockstep/contract/route-table';
-import { isExcludedFromCluster } from '../features/cluster/members/excluded-node.ts';
-import { requestLeadershipTransfer } from '../features/cluster/members/leader-requests.ts';
-import { getDrMode } from '../features/cluster/regions/vault-replication.ts';
-import type { ApiRequest } from '../request/api-request.ts';
-import { createNodeRouteFactory, type NodeRoute, findNodeRoute, type NodeReply } from '../request/node-route.ts';
-import { findProvenLeader } from '../request/proven-members.ts';
-import { formatMetricsJson } from '../telemetry/metrics/metrics-json.ts';
-import { vaultApiVersion, version } from '../version.ts';
+import { isExcludedFromCluster } from '../../features/cluster/members/excluded-node.ts';
+import { requestLeadershipTransfer } from '../../features/cluster/members/leader-requests.ts';
+import { getDrMode } from '../../features/cluster/regions/vault-replication.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
+import { createNodeRouteFactory, type NodeRoute, findNodeRoute, type NodeReply } from '../../request/node-route.ts';
+import { findProvenLeader } from '../../request/proven-members.ts';
+import { formatMetricsJson } from '../../telemetry/metrics/metrics-json.ts';
+import { vaultApiVersion, version } from '../../version.ts';
 import { clusterDiagnosticRoutes } from './cluster-diagnostic-routes.ts';
 import { handleHostInfo, handleSanitizedConfig } from './diagnostic-routes.ts';
-import { getHealthStatusCode, healthFields, type HealthQuery } from './health-status.ts';
+import { getHealthStatusCode, healthFields, type HealthQuery } from '../health/health-status.ts';
 import { logRoutes } from './log-routes.ts';
 import { monitorRoute } from './monitor-route.ts';
-import { getClusterName, getMembersIndex, type NodeContext } from './node-context.ts';
-import { getHealthCondition, listServingProblems } from './node-health.ts';
+import { getClusterName, getMembersIndex, type NodeContext } from '../node-context.ts';
+import { getHealthCondition, listServingProblems } from '../health/node-health.ts';
 import { sealRoutes } from './seal-routes.ts';
-import { features } from './open-features.ts';
-import type { AnyFeature } from '../features/feature.ts';
+import { features } from '../open-features.ts';
+import type { AnyFeature } from '../../features/feature.ts';
 
 const route = createNodeRouteFactory<NodeContext>();
 

@@ -3,8 +3,8 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Consensus } from '@lockstep/core/port';
 import { isIssuedBy, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
-import { callReachableMember } from '../background/member-queries.ts';
-import { renewalReadTimeoutMs, renewalRequestBytesMax } from '../features/cluster/members/limits.ts';
+import { callReachableMember } from '../../background/member-queries.ts';
+import { renewalReadTimeoutMs, renewalRequestBytesMax } from '../../features/cluster/members/limits.ts';
 
 const requestPrefix = Buffer.from('renew-certificate:');
 

@@ -11,12 +11,12 @@ import { encryptWithPgp, type PgpKey, formatShares } from '@lockstep/seal/pgp-ke
 import type { Random } from '@lockstep/seal/random';
 import type { SealMethod } from '@lockstep/seal/root-key';
 import { type SealConfiguration, shamirSealType } from '@lockstep/seal/seal-configuration';
-import { encodeControlEntry, bootstrapLogPosition } from '../apply/control-entry.ts';
-import { buildVersionHistoryFacts } from '../apply/leader-version.ts';
+import { encodeControlEntry, bootstrapLogPosition } from '../../apply/control-entry.ts';
+import { buildVersionHistoryFacts } from '../../apply/leader-version.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { encodeTransaction } from '../apply/transaction.ts';
-import { toUsesFactRecord } from '../apply/inventory/engine.ts';
-import { hostFacts } from '../apply/facts.generated.ts';
+import { encodeTransaction } from '../../apply/transaction.ts';
+import { toUsesFactRecord } from '../../apply/inventory/engine.ts';
+import { hostFacts } from '../../apply/facts.generated.ts';
 
 export interface ClusterInitialization {
   /** The encoded log entry that initializes the cluster when it commits. */

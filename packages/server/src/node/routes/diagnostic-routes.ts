@@ -3,8 +3,8 @@ import { cpus, freemem, hostname, machine, platform, release, totalmem, uptime }
 import type { Reply } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
-import type { ListenerConfig } from './config/config.ts';
-import { getClusterName, type NodeContext } from './node-context.ts';
+import type { ListenerConfig } from '../config/config.ts';
+import { getClusterName, type NodeContext } from '../node-context.ts';
 
 /** Serves `sys/host-info` with the Vault fields that Node.js can measure. */
 export async function handleHostInfo(node: NodeContext): Promise<Reply> {

@@ -13,14 +13,14 @@ import { pgpKeyCharsMax } from '@lockstep/seal/limits';
 import { readPgpKeys, requirePgpKeyPerShare } from '@lockstep/seal/pgp-keys';
 import type { SealMethod } from '@lockstep/seal/root-key';
 import { shamirSealType } from '@lockstep/seal/seal-configuration';
-import { createNodeRouteFactory, type NodeRoute, type NodeReply } from '../request/node-route.ts';
-import { isExcludedFromCluster } from '../features/cluster/members/excluded-node.ts';
+import { createNodeRouteFactory, type NodeRoute, type NodeReply } from '../../request/node-route.ts';
+import { isExcludedFromCluster } from '../../features/cluster/members/excluded-node.ts';
 import { initializeNode } from './initialize-node.ts';
-import { getClusterName, type NodeContext, requireInitialized } from './node-context.ts';
-import { vaultApiVersion, version } from '../version.ts';
-import { lastUseFlushTimeoutMs } from '../apply/inventory/limits.ts';
-import { unsealTimeoutMs } from '../limits.ts';
-import { inventoryFeature } from '../features/access/inventory/feature.ts';
+import { getClusterName, type NodeContext, requireInitialized } from '../node-context.ts';
+import { vaultApiVersion, version } from '../../version.ts';
+import { lastUseFlushTimeoutMs } from '../../apply/inventory/limits.ts';
+import { unsealTimeoutMs } from '../../limits.ts';
+import { inventoryFeature } from '../../features/access/inventory/feature.ts';
 
 const route = createNodeRouteFactory<NodeContext>();
 

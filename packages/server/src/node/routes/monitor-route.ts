@@ -2,17 +2,17 @@ import { setTimeout } from 'node:timers/promises';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, textField } from '@lockstep/contract/fields';
-import { SubscriptionAuthorizer } from '../features/api/events/subscription-authorizer.ts';
-import { createNodeRouteFactory, type NodeRoute, type NodeCall, type NodeReply } from '../request/node-route.ts';
+import { SubscriptionAuthorizer } from '../../features/api/events/subscription-authorizer.ts';
+import { createNodeRouteFactory, type NodeRoute, type NodeCall, type NodeReply } from '../../request/node-route.ts';
 import {
   logMonitorTokenRecheckIntervalMs,
   logMonitorsMax,
   logMonitorQuorumLossTimeoutMs,
-} from '../telemetry/limits.ts';
-import { logFormats, parseLogFormat } from '../telemetry/log-format.ts';
-import { LogMonitor } from '../telemetry/log-monitor.ts';
+} from '../../telemetry/limits.ts';
+import { logFormats, parseLogFormat } from '../../telemetry/log-format.ts';
+import { LogMonitor } from '../../telemetry/log-monitor.ts';
 import { logLevelField } from './log-routes.ts';
-import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
+import { type NodeContext, requireNodeCanServeReads } from '../node-context.ts';
 
 const fields = {
   log_level: logLevelField({

@@ -1,9 +1,9 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { ignoreEmpty, type FieldSpec, textField } from '@lockstep/contract/fields';
-import { createNodeRouteFactory, type NodeRoute } from '../request/node-route.ts';
-import { type LoggerName, loggerNames, type LogLevel, logLevels, parseLogLevel } from '../telemetry/log-levels.ts';
-import type { NodeContext } from './node-context.ts';
+import { createNodeRouteFactory, type NodeRoute } from '../../request/node-route.ts';
+import { type LoggerName, loggerNames, type LogLevel, logLevels, parseLogLevel } from '../../telemetry/log-levels.ts';
+import type { NodeContext } from '../node-context.ts';
 
 const route = createNodeRouteFactory<NodeContext>();
 

@@ -1,5 +1,5 @@
 import type { ConsensusNode } from '@lockstep/core/node';
-import type { Logger } from '../telemetry/log.ts';
+import type { Logger } from '../../telemetry/log.ts';
 
 /** Timeout for a leadership transfer. Without it, shutdown would hang when all nodes stop at once. */
 const waitMsMax = 1_000;

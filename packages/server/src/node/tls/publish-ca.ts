@@ -7,11 +7,11 @@ import { sendRequest } from '@lockstep/net/http-client';
 import { encodePem, parsePemBlocks } from '@lockstep/contract/pem';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { loadCertificates, readTlsFile } from '@lockstep/client/tls-files';
-import { caConfigMapWriteIntervalMs, caConfigMapWriteRetryMs, caConfigMapWriteTimeoutMs } from '../limits.ts';
-import { NodeIdentityStore } from './bootstrap/node-identity.ts';
-import type { CaConfigMap, NodeConfig } from './config/config.ts';
-import { canServeReads, type NodeContext } from './node-context.ts';
-import { createBootstrapCaReader } from './open-members.ts';
+import { caConfigMapWriteIntervalMs, caConfigMapWriteRetryMs, caConfigMapWriteTimeoutMs } from '../../limits.ts';
+import { NodeIdentityStore } from '../bootstrap/node-identity.ts';
+import type { CaConfigMap, NodeConfig } from '../config/config.ts';
+import { canServeReads, type NodeContext } from '../node-context.ts';
+import { createBootstrapCaReader } from '../open-members.ts';
 
 /**
  * Keeps the CA certificate in the configured Kubernetes ConfigMap, until `opened` is disposed. Only a leader that has

@@ -4,12 +4,12 @@ import type { Json, JsonObject } from '@lockstep/contract/json';
 import { readAuditDevices } from '@lockstep/engine-system/audit/records';
 import { findLocalSealsUsedByCluster } from '@lockstep/seal/open-root-key';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
-import type { MemberQueries } from '../background/member-queries.ts';
-import { cacheSealCheck, testSeals } from '../features/cluster/seals/region-seals.ts';
-import { checkSealKey } from '../features/cluster/seals/rewrap.ts';
-import { readLastSnapshotSave } from '../features/cluster/snapshots/last-save.ts';
-import { memberDiagnosticsTimeoutMs } from '../limits.ts';
-import { canServeReads, type DiagnosticQueries, type NodeContext } from './node-context.ts';
+import type { MemberQueries } from '../../background/member-queries.ts';
+import { cacheSealCheck, testSeals } from '../../features/cluster/seals/region-seals.ts';
+import { checkSealKey } from '../../features/cluster/seals/rewrap.ts';
+import { readLastSnapshotSave } from '../../features/cluster/snapshots/last-save.ts';
+import { memberDiagnosticsTimeoutMs } from '../../limits.ts';
+import { canServeReads, type DiagnosticQueries, type NodeContext } from '../node-context.ts';
 import { matchNodeRoute } from './node-routes.ts';
 
 /** The node-local routes whose responses go into a support bundle. Their handlers must not use the call. */

@@ -5,15 +5,15 @@ import { clusterCaStorageKey } from '@lockstep/engine-system/keys';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem, parsePemBlocks } from '@lockstep/contract/pem';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { issueNodeCertificate } from '../features/cluster/members/cluster-ca.ts';
-import { certificatePollIntervalMs, certificateRenewalIntervalMs } from '../features/cluster/members/limits.ts';
-import { requestDeadlineMs } from '../limits.ts';
-import { logTaskFailure } from '../telemetry/log.ts';
-import { NodeIdentityStore } from './bootstrap/node-identity.ts';
+import { issueNodeCertificate } from '../../features/cluster/members/cluster-ca.ts';
+import { certificatePollIntervalMs, certificateRenewalIntervalMs } from '../../features/cluster/members/limits.ts';
+import { requestDeadlineMs } from '../../limits.ts';
+import { logTaskFailure } from '../../telemetry/log.ts';
+import { NodeIdentityStore } from '../bootstrap/node-identity.ts';
 import { getIssueTime, renewMemberCertificate } from './certificate-issuer.ts';
 import { requestRenewal } from './certificate-rpc.ts';
-import { findValidityProblem, listHostsNotInCertificate } from './listener-certificate.ts';
-import { canServeReads, type NodeContext } from './node-context.ts';
+import { findValidityProblem, listHostsNotInCertificate } from '../config/listener-certificate.ts';
+import { canServeReads, type NodeContext } from '../node-context.ts';
 
 /**
  * Periodically renews the certificate that the cluster CA issued to this node, and adds the configured names that it

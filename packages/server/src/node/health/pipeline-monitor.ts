@@ -1,6 +1,6 @@
 import type { AuditProgress } from '@lockstep/audit/audit-broker';
 import { deviceWriteDeadlineMs } from '@lockstep/audit/limits';
-import { consecutiveHealthProbesMin, healthProbeIntervalMs } from '../limits.ts';
+import { consecutiveHealthProbesMin, healthProbeIntervalMs } from '../../limits.ts';
 
 type PipelineProblem = 'audit-failing' | 'requests-failing';
 

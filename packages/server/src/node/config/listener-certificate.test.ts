@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { encodePem } from '@lockstep/contract/pem';
 import { expect, test } from 'vitest';
-import { generateNodeKey, createSelfSignedCertificate } from '../features/cluster/members/cluster-ca.ts';
+import { generateNodeKey, createSelfSignedCertificate } from '../../features/cluster/members/cluster-ca.ts';
 import { findCertificateProblem } from './listener-certificate.ts';
-import { createLogger } from '../telemetry/log.ts';
+import { createLogger } from '../../telemetry/log.ts';
 import { CertificateReloader } from './certificate-reloader.ts';
 
 const nowMs = Date.UTC(2026, 11, 1);

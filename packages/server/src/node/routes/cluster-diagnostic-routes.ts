@@ -1,13 +1,13 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField } from '@lockstep/contract/fields';
-import { listLimitedGroups } from '../features/api/cleanup/backpressure.ts';
-import { formatFailedNode } from '../background/member-queries.ts';
-import { createNodeRouteFactory, type NodeCall, type NodeRoute } from '../request/node-route.ts';
-import { rootScope } from '../request/scope.ts';
-import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
-import { formatClockSurvey } from '../features/cluster/time/survey-clocks.ts';
-import { timeFeature } from '../features/cluster/time/feature.ts';
+import { listLimitedGroups } from '../../features/api/cleanup/backpressure.ts';
+import { formatFailedNode } from '../../background/member-queries.ts';
+import { createNodeRouteFactory, type NodeCall, type NodeRoute } from '../../request/node-route.ts';
+import { rootScope } from '../../request/scope.ts';
+import { type NodeContext, requireNodeCanServeReads } from '../node-context.ts';
+import { formatClockSurvey } from '../../features/cluster/time/survey-clocks.ts';
+import { timeFeature } from '../../features/cluster/time/feature.ts';
 
 const route = createNodeRouteFactory<NodeContext>();
 

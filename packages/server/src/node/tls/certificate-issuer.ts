@@ -6,16 +6,16 @@ import { getMemberRegion, isStandbyMember, listRegionMembers } from '@lockstep/c
 import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
 import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { isIssuedBy, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
-import { listTimeGaps, readTimeCheckpoint, sumTimeGaps } from '../apply/cluster-time.ts';
-import { listClusterCas } from '../features/cluster/members/adopt-ca.ts';
-import { isRenewalDue, issueNodeCertificate } from '../features/cluster/members/cluster-ca.ts';
+import { listTimeGaps, readTimeCheckpoint, sumTimeGaps } from '../../apply/cluster-time.ts';
+import { listClusterCas } from '../../features/cluster/members/adopt-ca.ts';
+import { isRenewalDue, issueNodeCertificate } from '../../features/cluster/members/cluster-ca.ts';
 import {
   leaderlessRenewalDelayMs,
   nodeCertificateValidityMs,
   renewalReadTimeoutMs,
-} from '../features/cluster/members/limits.ts';
-import { canServeReads, type NodeContext } from './node-context.ts';
-import { createBootstrapCaReader } from './open-members.ts';
+} from '../../features/cluster/members/limits.ts';
+import { canServeReads, type NodeContext } from '../node-context.ts';
+import { createBootstrapCaReader } from '../open-members.ts';
 
 export type RenewalOutcome =
   | { readonly kind: 'renewed'; readonly certificate: Buffer }

@@ -1,9 +1,9 @@
-import type { ApiRequest } from '../request/api-request.ts';
-import { chargeRateLimitQuota } from '../request/quotas/charge-quota.ts';
-import type { MaybeScopedRequest } from '../request/scope.ts';
-import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
-import { getRequestDeadline } from '../apply/wait.ts';
-import { isRootNamespaceHeader, resolveRequestScope } from '../request/routing/resolve-scope.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
+import { chargeRateLimitQuota } from '../../request/quotas/charge-quota.ts';
+import type { MaybeScopedRequest } from '../../request/scope.ts';
+import { type NodeContext, requireNodeCanServeReads } from '../node-context.ts';
+import { getRequestDeadline } from '../../apply/wait.ts';
+import { isRootNamespaceHeader, resolveRequestScope } from '../../request/routing/resolve-scope.ts';
 import { matchNodeRoute } from './node-routes.ts';
 
 /**

@@ -6,13 +6,13 @@ import type { ConsensusNode } from '@lockstep/core/node';
 import type { DiskBudget } from '@lockstep/storage/disk-budget';
 import type { StateDb } from '@lockstep/storage/state-db';
 import type { StateScrubber } from '@lockstep/storage/state-scrubber';
-import type { PendingWrites } from '../apply/pending-writes.ts';
-import type { SealController } from '../apply/seal-controller.ts';
-import type { AuditedAutopilotHost } from '../features/cluster/members/audited-autopilot-host.ts';
-import type { WorkerPool } from '../offload/worker-pool.ts';
-import type { RequestAuditor } from '../request/audit/request-auditor.ts';
-import type { MetricsSource } from '../telemetry/metrics/metric-rows.ts';
-import type { AuditFileStatus } from './open-audit.ts';
+import type { PendingWrites } from '../../apply/pending-writes.ts';
+import type { SealController } from '../../apply/seal-controller.ts';
+import type { AuditedAutopilotHost } from '../../features/cluster/members/audited-autopilot-host.ts';
+import type { WorkerPool } from '../../offload/worker-pool.ts';
+import type { RequestAuditor } from '../../request/audit/request-auditor.ts';
+import type { MetricsSource } from '../../telemetry/metrics/metric-rows.ts';
+import type { AuditFileStatus } from '../open-audit.ts';
 
 interface MeasuredComponents {
   readonly state: StateDb;

@@ -4,17 +4,17 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { RouteMatch } from '@lockstep/contract/route-table';
-import { getRequestDeadline } from '../apply/wait.ts';
-import { breakGlassFields, consumeBreakGlassProof } from '../features/cluster/seals/break-glass.ts';
-import { generateRootRequestsPerMinute } from '../limits.ts';
-import type { ApiRequest } from '../request/api-request.ts';
-import { findValidToken } from '../request/authorize/authenticate.ts';
-import { authorizeCaller } from '../request/authorize/authorize-caller.ts';
-import { canonicalizeNodeRequestTarget } from '../request/routing/canonicalize.ts';
-import { type NodeRouteDescription, needsSudo } from '../request/node-route.ts';
-import { getTurnKey, type MaybeScopedRequest, rootScope } from '../request/scope.ts';
-import { consumeTokenUse, consumeTokenUseOnFailure } from '../request/credentials/token-uses.ts';
-import { type NodeContext, requireInitialized } from './node-context.ts';
+import { getRequestDeadline } from '../../apply/wait.ts';
+import { breakGlassFields, consumeBreakGlassProof } from '../../features/cluster/seals/break-glass.ts';
+import { generateRootRequestsPerMinute } from '../../limits.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
+import { findValidToken } from '../../request/authorize/authenticate.ts';
+import { authorizeCaller } from '../../request/authorize/authorize-caller.ts';
+import { canonicalizeNodeRequestTarget } from '../../request/routing/canonicalize.ts';
+import { type NodeRouteDescription, needsSudo } from '../../request/node-route.ts';
+import { getTurnKey, type MaybeScopedRequest, rootScope } from '../../request/scope.ts';
+import { consumeTokenUse, consumeTokenUseOnFailure } from '../../request/credentials/token-uses.ts';
+import { type NodeContext, requireInitialized } from '../node-context.ts';
 
 type Match = RouteMatch<NodeRouteDescription>;
 
