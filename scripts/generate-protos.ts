@@ -44,7 +44,7 @@ export function generateProtoModules(): ReadonlyMap<string, string> {
 /** Returns the source for one proto package. Throws if a message uses a feature that the codec does not support. */
 export function generateProtoModule(scope: protobuf.Namespace): string {
   const path = outputPath(scope);
-  const imports = new Set([`import * as wire from '${specifier(path, 'packages/contract/src/wire.ts')}';`]);
+  const imports = new Set([`import * as wire from '${specifier(path, 'packages/contract/src/base/wire.ts')}';`]);
   const addImport: AddImport = (target, names) => {
     if (target !== path) imports.add(`import ${names} from '${specifier(path, target)}';`);
   };

@@ -11,6 +11,7 @@ export const publicModules: readonly string[] = [
   '@lockstep/client/authenticated-client',
   '@lockstep/contract/errors',
   '@lockstep/contract/fields',
+  '@lockstep/contract/generate-alphanumeric',
   '@lockstep/contract/secret',
   '@lockstep/database-plugin',
   '@lockstep/database-plugin/conformance',

@@ -82,6 +82,9 @@ export function getLineNumber(text: string, offset: number): number {
   return text.slice(0, offset).split('\n').length;
 }
 
+/** Specifiers omit these folders, because users' database plugins import the modules by their names. */
+const contractFolders = ['base', 'testing'];
+
 /** Resolves an import to a repository path. Returns undefined for external modules. */
 export function resolveImport(from: string, specifier: string): string | undefined {
   if (specifier.startsWith('.')) return posix.join(posix.dirname(from), specifier);
@@ -90,7 +93,9 @@ export function resolveImport(from: string, specifier: string): string | undefin
   const [, member = '', module = 'index'] = match;
   if (member === 'protos') return posix.join('protos', module);
   if (member === 'test') return posix.join('test', `${module}.ts`);
-  return posix.join('packages', member, 'src', `${module}.ts`);
+  const folders = member === 'contract' ? contractFolders : [];
+  const toPath = (folder: string): string => posix.join('packages', member, 'src', folder, `${module}.ts`);
+  return folders.map(toPath).find((path) => existsSync(join(repositoryRoot, path))) ?? toPath('');
 }
 
 /** Reports whether the file is a test or a test fixture. */

@@ -1,4 +1,4 @@
-// Finds suggested commands that are built without the `shell` template of contract/src/command-line.ts.
+// Finds suggested commands that are built without the `shell` template of contract/src/base/command-line.ts.
 import { type ESTree, parseSync, Visitor } from 'rolldown/utils';
 import { getLineNumber, type SourceFile } from '../../scripts/source-tree.ts';
 

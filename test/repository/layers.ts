@@ -17,23 +17,23 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
 
   // Outbound HTTP, connection limits and IP addresses.
   net: [
-    'contract/cidr',
+    'contract/base/cidr',
     'contract/errors',
-    'contract/node-environment',
+    'contract/base/node-environment',
     'contract/outbound-network',
     'contract/outbound-tls',
-    'contract/pem',
-    'contract/until-aborted',
-    'contract/work-budget',
+    'contract/base/pem',
+    'contract/base/until-aborted',
+    'contract/base/work-budget',
   ],
 
   // Consensus is independent of secrets management.
   core: [
-    'contract/backoff',
+    'contract/base/backoff',
     'contract/ids',
     'contract/errors',
-    'contract/compact-bytes',
-    'contract/pem',
+    'contract/base/compact-bytes',
+    'contract/base/pem',
     'net/bounded-connections',
     'platform/files',
     'platform/operating-system',
@@ -64,7 +64,13 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   spiffe: ['contract', 'net', 'x509'],
 
   // The JSON of Lockstep's own routes. The console runs this code in a browser.
-  reports: ['contract/command-line', 'contract/duration', 'contract/errors', 'contract/inventory', 'contract/json'],
+  reports: [
+    'contract/base/command-line',
+    'contract/base/duration',
+    'contract/errors',
+    'contract/inventory',
+    'contract/base/json',
+  ],
 
   // The policy, auth, seal, audit and engine packages may import shared packages, but never each other.
   policy: ['contract', 'protos', 'reports/access-reports'],
@@ -98,7 +104,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // The web console uses only the HTTP API.
   console: [
     'client/text-decoding',
-    'contract/command-line',
+    'contract/base/command-line',
     'reports',
     'service/editable-secret',
     'service/env-file',
@@ -140,21 +146,21 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   'dev-cluster': ['contract', 'engine-pki', 'net', 'seal', 'server'],
 
   // The client is published on its own, with a copy of these modules.
-  client: ['contract/errors', 'contract/pem'],
+  client: ['contract/errors', 'contract/base/pem'],
   // The agent runs on workloads' machines, without server code or native modules.
   agent: [
     'client',
-    'contract/command-line',
-    'contract/cpu-time.fixture',
-    'contract/duration',
-    'contract/json',
+    'contract/base/command-line',
+    'contract/testing/cpu-time.fixture',
+    'contract/base/duration',
+    'contract/base/json',
     'contract/outbound-network',
-    'contract/pem',
+    'contract/base/pem',
     'contract/secret',
     'contract/secret-fields',
-    'contract/until-aborted',
+    'contract/base/until-aborted',
     'contract/value-places',
-    'contract/wire',
+    'contract/base/wire',
     'database-connection',
     'net/concurrency-limiter',
     'net/list-verb',
@@ -183,22 +189,22 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'audit',
     'aws-api/client-config',
     'client',
-    'contract/backoff',
-    'contract/command-line',
+    'contract/base/backoff',
+    'contract/base/command-line',
     'contract/generate-alphanumeric',
-    'contract/cpu-time.fixture',
+    'contract/testing/cpu-time.fixture',
     'contract/dns-name',
-    'contract/duration',
+    'contract/base/duration',
     'contract/errors',
     'contract/fact-version',
     'contract/field-references',
     'contract/fields',
-    'contract/json',
-    'contract/json-text',
+    'contract/base/json',
+    'contract/base/json-text',
     'contract/kv-limits',
     'contract/lockout',
-    'contract/optional-package',
-    'contract/pem',
+    'contract/base/optional-package',
+    'contract/base/pem',
     'contract/plugin-file',
     'contract/policy-name',
     'contract/username',
@@ -384,7 +390,7 @@ export interface FolderImportRule {
 export const folderImportRules: readonly FolderImportRule[] = [
   {
     folder: 'packages/core/src/raft/',
-    mayImport: [/^packages\/core\/src\/raft\//, /^packages\/contract\/src\/(ids|errors|compact-bytes)\.ts$/],
+    mayImport: [/^packages\/core\/src\/raft\//, /^packages\/contract\/src\/(ids|errors|base\/compact-bytes)\.ts$/],
     isForTests: false,
     because: 'the Raft core is pure and must not depend on Node, libraries or the driver',
   },

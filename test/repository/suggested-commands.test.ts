@@ -17,7 +17,7 @@ it.each([
   expect(findUnquotedCommands(parseSourceFile('example.ts', code))).toEqual(isUnquoted ? [1] : []);
 });
 
-it('builds every suggested command with the `shell` template of contract/command-line', () => {
+it('builds every suggested command with the `shell` template of contract/base/command-line', () => {
   const found = readSourceFiles()
     .filter(({ path }) => path.startsWith('packages/') && !isTestFile(path))
     .flatMap((file) => findUnquotedCommands(file).map((line) => `${file.path}:${line}`));

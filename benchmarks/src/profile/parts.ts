@@ -51,7 +51,7 @@ const rules: readonly Rule[] = [
   { urlFragment: '/server/src/listeners/grpc/', category: 'grpc listener' },
   { urlFragment: '/server/src/listeners/', category: 'request' },
   { urlFragment: '/contract/src/fields', category: 'fields and codec' },
-  { urlFragment: '/contract/src/wire', category: 'fields and codec' },
+  { urlFragment: '/contract/src/base/wire', category: 'fields and codec' },
   { urlFragment: '/packages/auth/', category: 'token and policy' },
   { urlFragment: '/packages/policy/', category: 'token and policy' },
   { urlFragment: '/server/src/request/caller-acl', category: 'token and policy' },

@@ -1,4 +1,4 @@
-// Declares gRPC methods with codecs from `contract/wire`, so that the agent needs no .proto files at run time.
+// Declares gRPC methods with codecs from `contract/base/wire`, so that the agent needs no .proto files at run time.
 import {
   type MethodDefinition,
   type ServerUnaryCall,

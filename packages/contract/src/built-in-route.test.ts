@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { type BuiltInDecision, createBuiltInRouteFactory } from './built-in-route.ts';
 import { createRouteFactory, defineEngine } from './engine.ts';
-import { tryEngine } from './try-engine.ts';
-import { createFactCodec } from './wire.ts';
+import { tryEngine } from './testing/try-engine.ts';
+import { createFactCodec } from './base/wire.ts';
 
 it('accepts a built-in action only from a built-in route', async () => {
   const decision: BuiltInDecision<never> = { reply: {}, builtIn: { kind: 'store-identity', facts: [] } };

@@ -1,7 +1,7 @@
-import { parseDuration } from './duration.ts';
+import { parseDuration } from './base/duration.ts';
 import { fieldError } from './errors.ts';
 import { parseIdentityTemplate, type TemplateIdentity } from './identity-template.ts';
-import type { Json } from './json.ts';
+import type { Json } from './base/json.ts';
 
 /**
  * Returns the JSON value of a placeholder in a token's claims template, such as `identity.entity.groups.names` or

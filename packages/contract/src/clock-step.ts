@@ -1,7 +1,7 @@
 // The rule for credentials while the cluster delays a clock step. The true time is then `call.now` if the clocks are
 // wrong, and later by the step if the machines were paused. A request is refused if the difference matters.
 // See docs/design/time.md.
-import { formatGoDuration } from './duration.ts';
+import { formatGoDuration } from './base/duration.ts';
 import { LockstepError } from './errors.ts';
 
 /** The two times that may be the true one. A `Call` has both members. */

@@ -2,7 +2,7 @@
 // certificate.
 import { LockstepError } from './errors.ts';
 import type { MountId } from './ids.ts';
-import type { JsonObject } from './json.ts';
+import type { JsonObject } from './base/json.ts';
 
 /** A handler's access to the other mounts of its namespace. */
 export interface DelegationClient {

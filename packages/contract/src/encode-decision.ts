@@ -1,6 +1,6 @@
 import type { Call, Decision, EncodedDecision } from './engine.ts';
 import type { TimerClass } from './scheduled-job.ts';
-import type { Codec } from './wire.ts';
+import type { Codec } from './base/wire.ts';
 
 export type DecisionEncoder<Fact> = (
   call: Call,

@@ -1,4 +1,4 @@
-import { truncateText } from './truncate-text.ts';
+import { truncateText } from './base/truncate-text.ts';
 
 /** A message can quote another system's response, and is then searched, logged and stored. */
 const messageLengthMax = 16_384;

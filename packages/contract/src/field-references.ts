@@ -1,6 +1,6 @@
 // References between the fields of one KV secret. The server, the CLI and the console all expand them with this module.
 import { LockstepError } from './errors.ts';
-import { type JsonObject, mergePatch } from './json.ts';
+import { type JsonObject, mergePatch } from './base/json.ts';
 import { expandTemplate, parseTemplate, type Template, unknownExpressionProblem } from './reference-template.ts';
 
 type Fields<Value> = { readonly [name: string]: Value };

@@ -1,6 +1,6 @@
-import { parseDuration } from './duration.ts';
+import { parseDuration } from './base/duration.ts';
 import { fieldError, LockstepError } from './errors.ts';
-import { isRawNumber, type Json, type JsonObject } from './json.ts';
+import { isRawNumber, type Json, type JsonObject } from './base/json.ts';
 
 /** The type of a request field, as listed in the API reference. */
 export type FieldType = 'string' | 'integer' | 'boolean' | 'duration' | 'list' | 'map' | 'object' | 'bytes' | 'body';

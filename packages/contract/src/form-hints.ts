@@ -1,4 +1,4 @@
-import type { JsonObject } from './json.ts';
+import type { JsonObject } from './base/json.ts';
 
 /**
  * Hints from which the console generates the form of a write route. The OpenAPI document has them as `x-lockstep-form`.

@@ -1,4 +1,4 @@
-import { chargeWorkBudget } from './work-budget.ts';
+import { chargeWorkBudget } from './base/work-budget.ts';
 
 /**
  * The caller's identity, used to expand templates in policies and roles. Metadata is stored in Maps so that keys such

@@ -1,7 +1,7 @@
 import { type LookupFunction, Socket } from 'node:net';
 import { LockstepError } from './errors.ts';
 import type { ReadPacer } from './outbound-tls.ts';
-import { untilAborted } from './until-aborted.ts';
+import { untilAborted } from './base/until-aborted.ts';
 
 /** A TCP endpoint. `host` is a name, or an IP address without brackets. */
 export interface TcpEndpoint {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { MountId } from './ids.ts';
-import { MemoryState } from './memory-state.ts';
+import { MemoryState } from './testing/memory-state.ts';
 import { ignoreConflicts, ignoreUpdates, keysPerDecisionMax, ReadSet } from './read-set.ts';
 import { emptyValue } from './state.ts';
 

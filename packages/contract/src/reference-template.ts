@@ -1,6 +1,6 @@
 // The template of a KV field that refers to other fields of its secret, such as `postgres://app:${PASSWORD}@db`.
 // Templates are stored, so later releases must accept this syntax. The console runs this code in a browser.
-import { encodeUrlComponent, fillsSeveralParts, listUrlParts } from './url-parts.ts';
+import { encodeUrlComponent, fillsSeveralParts, listUrlParts } from './base/url-parts.ts';
 import { encodeForPlace, listValuePlaces, type ValuePlace } from './value-places.ts';
 
 /** One `${NAME}`, with an optional `|FILTER` and then an optional `:-default`. */

@@ -1,5 +1,5 @@
 import type { ReadableState } from './state.ts';
-import { yieldIfTimeSliceElapsed } from './work-budget.ts';
+import { yieldIfTimeSliceElapsed } from './base/work-budget.ts';
 
 /** Number of keys per range read. */
 const keysPerRead = 500;

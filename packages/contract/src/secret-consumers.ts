@@ -1,5 +1,5 @@
 import type { Caller } from './engine.ts';
-import type { JsonObject } from './json.ts';
+import type { JsonObject } from './base/json.ts';
 
 /** The services that use a KV secret. A decision depends on them being unchanged. */
 export interface SecretConsumers {

@@ -1,6 +1,6 @@
 // A promotion loses the writes that the standby region had not received. These rules limit which writes that can be.
 import type { Route } from './engine.ts';
-import { matchesGlob } from './glob.ts';
+import { matchesGlob } from './base/glob.ts';
 import { isReadOperation } from './operation.ts';
 import type { ReadableState } from './state.ts';
 

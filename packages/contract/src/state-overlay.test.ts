@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { MountId } from './ids.ts';
-import { MemoryState } from './memory-state.ts';
+import { MemoryState } from './testing/memory-state.ts';
 import { ignoreConflicts, ignoreUpdates, ReadSet } from './read-set.ts';
 import { StateOverlay } from './state-overlay.ts';
 import { emptyValue, type ReadableState } from './state.ts';

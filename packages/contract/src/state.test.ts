@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MemoryState } from './memory-state.ts';
+import { MemoryState } from './testing/memory-state.ts';
 import { memoizeParser } from './state.ts';
 
 it('a memoized parser runs once per value, and again after a rewrite', () => {

@@ -1,7 +1,7 @@
 import { booleanField, durationField, type FieldValues, integerField, listField, textField } from './fields.ts';
-import { requireCidr } from './cidr.ts';
+import { requireCidr } from './base/cidr.ts';
 import { fieldError } from './errors.ts';
-import type { JsonObject } from './json.ts';
+import type { JsonObject } from './base/json.ts';
 import { parsePolicyName } from './policy-name.ts';
 import type { StoredTokenSettings } from './token-settings.generated.ts';
 

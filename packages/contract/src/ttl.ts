@@ -1,4 +1,4 @@
-import { formatGoDuration } from './duration.ts';
+import { formatGoDuration } from './base/duration.ts';
 import type { MountView } from './engine.ts';
 
 /** The default and the maximum TTL of a mount that sets none: 32 days, as in Vault. */

@@ -2,7 +2,7 @@
 // the agent's templates both follow these rules.
 import { escapeForSetting, listSettingPlaces, type SettingPlace } from './connection-string-values.ts';
 import type { Insertion } from './text-gaps.ts';
-import { encodeForUrl, findBracketProblem, isWholeUrl, listUrlParts, type UrlPart } from './url-parts.ts';
+import { encodeForUrl, findBracketProblem, isWholeUrl, listUrlParts, type UrlPart } from './base/url-parts.ts';
 
 /** Where a value lands. A setting's value can be a URL, so both members can be set. */
 export interface ValuePlace {

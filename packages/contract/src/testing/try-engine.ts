@@ -1,6 +1,6 @@
 // Runs one engine on in-memory state, for tests and other uses without a cluster. As on a node, a request is routed and
 // validated, its handler runs, its facts are applied, and any calls to external systems are made.
-import { readCounter } from './counter.ts';
+import { readCounter } from '../counter.ts';
 import type {
   Call,
   Caller,
@@ -15,26 +15,26 @@ import type {
   Reply,
   Route,
   EncodedDecision,
-} from './engine.ts';
-import { createMissingParentError, type DelegatedRequest, type DelegatedResponse } from './delegation.ts';
-import { LockstepError } from './errors.ts';
-import type { ExternalKey } from './external-key.ts';
-import { newestFactVersion } from './fact-version.ts';
-import { neverRolledBack } from './rollback.ts';
-import { parseFields } from './fields.ts';
-import { emptyIdentity } from './identity-template.ts';
-import { LogIndex, MountId, TimeMs } from './ids.ts';
-import type { JsonObject } from './json.ts';
+} from '../engine.ts';
+import { createMissingParentError, type DelegatedRequest, type DelegatedResponse } from '../delegation.ts';
+import { LockstepError } from '../errors.ts';
+import type { ExternalKey } from '../external-key.ts';
+import { newestFactVersion } from '../fact-version.ts';
+import { neverRolledBack } from '../rollback.ts';
+import { parseFields } from '../fields.ts';
+import { emptyIdentity } from '../identity-template.ts';
+import { LogIndex, MountId, TimeMs } from '../ids.ts';
+import type { JsonObject } from '../base/json.ts';
 import { MemoryState } from './memory-state.ts';
-import { unrestrictedNetwork } from './outbound-network.ts';
-import { ReadSet, ignoreUpdates } from './read-set.ts';
-import { RouteTable } from './route-table.ts';
-import type { Secret } from './secret.ts';
-import type { ReadableState } from './state.ts';
-import { calculateTtl } from './ttl.ts';
-import { type NamespaceView, rootNamespaceView } from './namespace-view.ts';
-import { type ClusterTime, shiftTimeBack } from './cluster-time.ts';
-import { findTimerRule } from './scheduled-job.ts';
+import { unrestrictedNetwork } from '../outbound-network.ts';
+import { ReadSet, ignoreUpdates } from '../read-set.ts';
+import { RouteTable } from '../route-table.ts';
+import type { Secret } from '../secret.ts';
+import type { ReadableState } from '../state.ts';
+import { calculateTtl } from '../ttl.ts';
+import { type NamespaceView, rootNamespaceView } from '../namespace-view.ts';
+import { type ClusterTime, shiftTimeBack } from '../cluster-time.ts';
+import { findTimerRule } from '../scheduled-job.ts';
 
 export interface TryEngineOptions {
   readonly mountPath?: string;

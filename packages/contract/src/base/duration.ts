@@ -1,4 +1,4 @@
-import { fieldError } from './errors.ts';
+import { fieldError } from '../errors.ts';
 
 const secondsPerUnit: { readonly [unit: string]: number } = {
   ns: 1e-9,

@@ -1,4 +1,4 @@
-import { LockstepError } from './errors.ts';
+import { LockstepError } from '../errors.ts';
 
 /** Loads an optional dependency, such as a cloud SDK. Throws `failed-precondition` if it is not installed. */
 export async function loadOptionalPackage<T>(name: string, load: () => Promise<T>): Promise<T> {

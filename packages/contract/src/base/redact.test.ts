@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { expect, test } from 'vitest';
-import { readOwnThreadCpuMs } from './cpu-time.fixture.ts';
-import { LockstepError } from './errors.ts';
+import { readOwnThreadCpuMs } from '../testing/cpu-time.fixture.ts';
+import { LockstepError } from '../errors.ts';
 import { redact, redactError } from './redact.ts';
 import { truncateText } from './truncate-text.ts';
 

@@ -1,5 +1,5 @@
 // Keeps a value that is inserted into a URL from changing the URL's structure (RFC 3986, section 3).
-import { gap, joinWithGaps } from './text-gaps.ts';
+import { gap, joinWithGaps } from '../text-gaps.ts';
 
 /**
  * Where a value lands. `credential` is the user or the password, and `userinfo` is a user without a password.

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { readOwnThreadCpuMs } from './cpu-time.fixture.ts';
+import { readOwnThreadCpuMs } from '../testing/cpu-time.fixture.ts';
 import { durationSecondsMax, formatGoDuration, parseDuration } from './duration.ts';
 
 const accepted: readonly (readonly [unknown, number])[] = [

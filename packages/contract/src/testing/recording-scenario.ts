@@ -1,4 +1,4 @@
-import type { Operation, Reply } from './engine.ts';
+import type { Operation, Reply } from '../engine.ts';
 
 /** A request of a recording, sent with the root token. `path` excludes `/v1/`. */
 export interface ScenarioRequest {

@@ -1,4 +1,4 @@
-import { fieldError } from './errors.ts';
+import { fieldError } from '../errors.ts';
 import { findMatchEnd } from './search-text.ts';
 import { chargeWorkBudget } from './work-budget.ts';
 

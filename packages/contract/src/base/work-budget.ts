@@ -2,7 +2,7 @@
 // names against M patterns costs N × M. Expensive functions report their cost with `chargeWorkBudget`. The cost is
 // estimated from input sizes, so it does not depend on the node's load.
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { LockstepError } from './errors.ts';
+import { LockstepError } from '../errors.ts';
 
 /**
  * Maximum estimated CPU time that a request may use without yielding to the event loop. Well below the Raft election

@@ -1,6 +1,6 @@
 // Protobuf (proto3) codecs, each declared as a map from property names to fields. Codecs for stored data are generated
 // from .proto files.
-import { Secret } from './secret.ts';
+import { Secret } from '../secret.ts';
 
 /** A protobuf field: its number and its encoding. */
 export interface Field<T> {

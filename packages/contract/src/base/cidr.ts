@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { fieldError } from './errors.ts';
+import { fieldError } from '../errors.ts';
 
 /**
  * Validates a CIDR block (`10.0.0.0/8`) or a single IP address, and returns it unchanged.

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { LockstepError } from './errors.ts';
+import { LockstepError } from '../errors.ts';
 
 interface DriverScope {
   readonly fail: (error: Error) => void;

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { globCharactersComparedMax, matchesGlob, requireGlobCostWithinLimit } from './glob.ts';
-import { readOwnThreadCpuMs } from './cpu-time.fixture.ts';
+import { readOwnThreadCpuMs } from '../testing/cpu-time.fixture.ts';
 
 test('accepts input at the matching cost limit and rejects input above it', () => {
   const texts = ['a'.repeat(globCharactersComparedMax / 2 - 1)];

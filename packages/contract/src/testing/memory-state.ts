@@ -1,6 +1,6 @@
-import type { KeyRange, ReadableState, WritableState } from './state.ts';
-import { sumRewindsSince } from './cluster-time.ts';
-import type { TimeRewind } from './log.generated.ts';
+import type { KeyRange, ReadableState, WritableState } from '../state.ts';
+import { sumRewindsSince } from '../cluster-time.ts';
+import type { TimeRewind } from '../log.generated.ts';
 
 interface VersionedValue {
   readonly value: Uint8Array;

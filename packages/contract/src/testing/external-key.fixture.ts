@@ -1,6 +1,6 @@
 import { constants, createPublicKey, type KeyObject, sign } from 'node:crypto';
-import { LockstepError } from './errors.ts';
-import type { ExternalKey } from './external-key.ts';
+import { LockstepError } from '../errors.ts';
+import type { ExternalKey } from '../external-key.ts';
 
 /** An external key in memory, for `TryEngineOptions.externalKeys`. */
 export interface SoftwareExternalKey extends ExternalKey {

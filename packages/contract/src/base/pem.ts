@@ -1,5 +1,5 @@
 // Encodes and parses PEM (RFC 7468), for all packages.
-import { fieldError } from './errors.ts';
+import { fieldError } from '../errors.ts';
 
 /** Encodes DER as a PEM block without a trailing newline, matching Vault's responses. */
 export function encodePem(label: string, der: Uint8Array): string {

@@ -1,4 +1,4 @@
-import { LockstepError } from './errors.ts';
+import { LockstepError } from '../errors.ts';
 
 /**
  * The node's Kubernetes settings. The keys are `KUBERNETES_SERVICE_HOST`, `KUBERNETES_SERVICE_PORT`,
