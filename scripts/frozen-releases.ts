@@ -17,7 +17,7 @@ export interface FrozenRelease {
   readonly operations: { readonly [operation: string]: string };
 }
 
-export const frozenReleasesFolder: string = join(repositoryRoot, 'test/integration/releases/testdata');
+export const frozenReleasesFolder: string = join(repositoryRoot, 'test/integration/cluster/releases/testdata');
 
 export function readFrozenReleases(): readonly FrozenRelease[] {
   return readdirSync(frozenReleasesFolder).map((name) =>

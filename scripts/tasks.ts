@@ -19,7 +19,7 @@ export const generatorTasks: Tasks = {
   },
   'standby-rules': {
     file: vitest,
-    args: ['run', 'test/integration/regions/standby-rules.test.ts', '-t', 'has a reviewed rule', '--update'],
+    args: ['run', 'test/integration/cluster/regions/standby-rules.test.ts', '-t', 'has a reviewed rule', '--update'],
     summary: 'Update the list of the writes that wait for a standby region',
   },
   'cli-docs': {
@@ -33,15 +33,15 @@ export const generatorTasks: Tasks = {
     summary: 'Update docs/reference/configuration.md from the configuration schema',
   },
   'openbao-fields': {
-    file: 'test/integration/openapi/main.ts',
+    file: 'test/integration/api/openapi/main.ts',
     summary: "Add the request fields of OpenBao's OpenAPI document to the test data",
   },
   recording: {
-    file: 'test/integration/recordings/main.ts',
+    file: 'test/integration/cluster/recordings/main.ts',
     summary: 'Record a log and a snapshot for later versions to replay',
   },
   freeze: {
-    file: 'test/integration/releases/main.ts',
+    file: 'test/integration/cluster/releases/main.ts',
     summary: 'Store the format and the HTTP API of this version, which later builds must keep',
   },
   'demo-picture': { file: 'scripts/generate-demo-picture.ts', summary: "Update the README's picture of the demo" },

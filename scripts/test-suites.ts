@@ -12,7 +12,7 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   // CI does not install SeaweedFS. The same tests run against moto.
   'packages/cli/src/cluster/snapshot/stores/backup-store.external.test.ts': 2,
   // CI does not install the OpenTelemetry Collector.
-  'test/integration/telemetry/traces.external.test.ts': 1,
+  'test/integration/node/telemetry/traces.external.test.ts': 1,
   // An npm registry mirror may not support `npm audit`.
   'test/install/install.test.ts': 1,
   // Only root can give a link to another user, and the gate does not require root.

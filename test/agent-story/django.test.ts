@@ -12,8 +12,8 @@ import {
   startHost,
   startServiceCluster,
   waitForService,
-} from '../integration/agent/services.fixture.ts';
-import type { HostMachine } from '../integration/hosts/enrolled-host.fixture.ts';
+} from '../integration/workloads/agent/services.fixture.ts';
+import type { HostMachine } from '../integration/workloads/hosts/enrolled-host.fixture.ts';
 import { reservePorts } from '../support/cluster/ports.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { buildEnvoyConfig } from '../compatibility/workload-api/envoy-config.ts';
-import { declareService, isReady, startHost, waitForService } from '../integration/agent/services.fixture.ts';
-import { type HostMachine, prepareForServices } from '../integration/hosts/enrolled-host.fixture.ts';
+import { declareService, isReady, startHost, waitForService } from '../integration/workloads/agent/services.fixture.ts';
+import { type HostMachine, prepareForServices } from '../integration/workloads/hosts/enrolled-host.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 
 test("a service's peer holds a mutual TLS conversation with it, and another service is refused", async () => {

@@ -13,8 +13,8 @@ import {
   installClient,
   springBootInstallation,
 } from '../compatibility/clients/runner/install.ts';
-import { Machine, startAgentCluster } from '../integration/agent/agent.fixture.ts';
-import type { SecretsCluster } from '../integration/agent/secrets-cluster.fixture.ts';
+import { Machine, startAgentCluster } from '../integration/workloads/agent/agent.fixture.ts';
+import type { SecretsCluster } from '../integration/workloads/agent/secrets-cluster.fixture.ts';
 
 const run = promisify(execFile);
 let cluster: SecretsCluster;

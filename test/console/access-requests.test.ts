@@ -1,7 +1,7 @@
 // Two people use temporary access in a real browser. The later tests continue with the pages of the first.
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { prepareNamespace, rule } from '../integration/services/team.fixture.ts';
+import { prepareNamespace, rule } from '../integration/workloads/services/team.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { logInNewUser } from '../support/tenants.fixture.ts';

@@ -1,7 +1,7 @@
 // Compares the keys of environments in a real browser.
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { rule } from '../integration/services/team.fixture.ts';
+import { rule } from '../integration/workloads/services/team.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { grantPolicy } from '../support/tenants.fixture.ts';

@@ -13,7 +13,7 @@ import {
   RelyingParty,
   setUpProvider,
   verifier,
-} from '../integration/oidc-provider/relying-party.fixture.ts';
+} from '../integration/api/oidc-provider/relying-party.fixture.ts';
 import { reservePorts } from '../support/cluster/ports.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import { enrollUser, lookUpSelf } from '../support/fleet.fixture.ts';

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { enablePublicCa, toZone, waitForCertificate } from '../integration/public-ca/public-ca.fixture.ts';
+import { enablePublicCa, toZone, waitForCertificate } from '../integration/api/public-ca/public-ca.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import { findChromium, logIn, openBrowser, openSeparateConsolePage } from './browser.ts';
 

@@ -1,9 +1,9 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { asObject } from '@lockstep/console/api/fields';
-import { findHost, HostMachine } from '../integration/hosts/enrolled-host.fixture.ts';
+import { findHost, HostMachine } from '../integration/workloads/hosts/enrolled-host.fixture.ts';
 import type { JsonFields, TestNode } from '../support/cluster/test-node.ts';
 import { waitUntil } from '../support/wait.ts';
-import { anyPlace } from '../integration/services/team.fixture.ts';
+import { anyPlace } from '../integration/workloads/services/team.fixture.ts';
 
 /** The login of a member of the group `shop`. */
 export const owner = { username: 'dana', password: 'made-up' } as const;

@@ -3,16 +3,16 @@
 import { readFileSync } from 'node:fs';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type HostMachine, invite, prepareForServices } from '../integration/hosts/enrolled-host.fixture.ts';
-import { enroll, Platform } from '../integration/hosts/self-enrollment.fixture.ts';
-import { createShopTenant, rule } from '../integration/services/team.fixture.ts';
+import { type HostMachine, invite, prepareForServices } from '../integration/workloads/hosts/enrolled-host.fixture.ts';
+import { enroll, Platform } from '../integration/workloads/hosts/self-enrollment.fixture.ts';
+import { createShopTenant, rule } from '../integration/workloads/services/team.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../support/cluster/test-node.ts';
 import { grantPolicy } from '../support/tenants.fixture.ts';
 import { runWithClusterFile } from './apply-cluster-file.ts';
 import { findChromium, logIn, logInWithPassword, openBrowser, openSeparateConsolePage } from './browser.ts';
 import { owner, seedServices, startHost } from './seed-services.ts';
-import { enrollHost } from '../integration/services/diagnosis.fixture.ts';
+import { enrollHost } from '../integration/workloads/services/diagnosis.fixture.ts';
 
 const executable = findChromium();
 const job = { github: { repository: 'example/shop', branch: 'main' } };

@@ -7,8 +7,8 @@ import { signAwsLogin } from '@lockstep/client/aws-login';
 import { STSClient } from '@aws-sdk/client-sts';
 import { findMotoServerCommand } from '@lockstep/seal/aws-kms/moto.fixture';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { startContainment, waitForScan } from '../integration/containment/containment.fixture.ts';
-import { tryEnroll } from '../integration/hosts/self-enrollment.fixture.ts';
+import { startContainment, waitForScan } from '../integration/access/containment/containment.fixture.ts';
+import { tryEnroll } from '../integration/workloads/hosts/self-enrollment.fixture.ts';
 import {
   type AwsAccounts,
   type AwsCredentials,

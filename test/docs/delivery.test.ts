@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { enablePki } from '../integration/agent/agent.fixture.ts';
-import { SecretsCluster } from '../integration/agent/secrets-cluster.fixture.ts';
+import { enablePki } from '../integration/workloads/agent/agent.fixture.ts';
+import { SecretsCluster } from '../integration/workloads/agent/secrets-cluster.fixture.ts';
 import { reservePorts } from '../support/cluster/ports.ts';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 

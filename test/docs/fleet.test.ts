@@ -1,10 +1,10 @@
 // Checks the size of a host group that docs/delivery/fleet.md states.
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
-import { declareService } from '../integration/agent/services.fixture.ts';
-import { readCheck, report } from '../integration/services/diagnosis.fixture.ts';
-import { prepareForServices } from '../integration/hosts/enrolled-host.fixture.ts';
-import { enroll, Platform, tryEnroll } from '../integration/hosts/self-enrollment.fixture.ts';
+import { declareService } from '../integration/workloads/agent/services.fixture.ts';
+import { readCheck, report } from '../integration/workloads/services/diagnosis.fixture.ts';
+import { prepareForServices } from '../integration/workloads/hosts/enrolled-host.fixture.ts';
+import { enroll, Platform, tryEnroll } from '../integration/workloads/hosts/self-enrollment.fixture.ts';
 
 test('a check and a rollout cover a group that has the default max_hosts', async () => {
   const node = await startTestNode({ hasTls: true });

@@ -2,7 +2,7 @@
 // test/sequence has the ordinary cases of a stolen host and a departed colleague.
 import type { ContainmentStatus } from '@lockstep/reports/containment-reports';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { logInOnHost, rule } from '../integration/services/team.fixture.ts';
+import { logInOnHost, rule } from '../integration/workloads/services/team.fixture.ts';
 import type { TestClient } from '../support/test-client.ts';
 import { listBlocks, omitSamples } from './page-commands.ts';
 import { ServiceSite } from './service-site.fixture.ts';

@@ -5,8 +5,8 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { configureAgent, isReady, waitForService } from '../integration/agent/services.fixture.ts';
-import { HostMachine } from '../integration/hosts/enrolled-host.fixture.ts';
+import { configureAgent, isReady, waitForService } from '../integration/workloads/agent/services.fixture.ts';
+import { HostMachine } from '../integration/workloads/hosts/enrolled-host.fixture.ts';
 import { reservePorts } from '../support/cluster/ports.ts';
 import { ServiceSite } from './service-site.fixture.ts';
 

@@ -1,7 +1,7 @@
 // The relay outlives its tokens and leases. Lifetimes pass in real time, so the tests run concurrently.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { createTeam } from '../integration/access-grants/team.fixture.ts';
-import { containPrincipal, startContainment } from '../integration/containment/containment.fixture.ts';
+import { createTeam } from '../integration/access/access-grants/team.fixture.ts';
+import { containPrincipal, startContainment } from '../integration/access/containment/containment.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { waitUntil } from '../support/wait.ts';

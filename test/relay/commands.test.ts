@@ -5,7 +5,7 @@ import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import type { SecretsCluster } from '../integration/agent/secrets-cluster.fixture.ts';
+import type { SecretsCluster } from '../integration/workloads/agent/secrets-cluster.fixture.ts';
 import {
   declareService,
   isReady,
@@ -13,8 +13,8 @@ import {
   startHost,
   startServiceCluster,
   waitForService,
-} from '../integration/agent/services.fixture.ts';
-import { containPrincipal } from '../integration/containment/containment.fixture.ts';
+} from '../integration/workloads/agent/services.fixture.ts';
+import { containPrincipal } from '../integration/access/containment/containment.fixture.ts';
 import { reservePorts } from '../support/cluster/ports.ts';
 import { waitUntil } from '../support/wait.ts';
 import { lockstep, type Program, programFolder, startProgram } from './program.fixture.ts';

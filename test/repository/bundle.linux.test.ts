@@ -175,7 +175,7 @@ test('runs the sources if a preloaded module could patch them', async () => {
   expect(await run(['--import', inline, launcher])).toBe('patched sources');
   expect(await run([launcher], { NODE_OPTIONS: '--import "./patch.mjs"' })).toBe('patched sources');
   for (const [preload, expected] of [
-    ['test/integration/upgrade/older-build.fixture.ts', 'one sources'],
+    ['test/integration/cluster/upgrade/older-build.fixture.ts', 'one sources'],
     ['scripts/loopback-only.mjs', 'one bundle'],
     ['test/support/cluster/dial-from.ts', 'one bundle'],
   ] as const)

@@ -15,7 +15,7 @@ const readSource = (path: string): string => readFileSync(join(repositoryRoot, p
 const files = listFilesByExtension(['.ts', '.mjs']);
 const hookFiles = files.filter((file) => /\b(patchSources|registerHooks)\(/.test(readSource(file)));
 const patchModules = hookFiles.filter((file) => /^patchSources\(/m.test(readSource(file)));
-const newerBuild = 'test/integration/upgrade/newer-build.fixture.ts';
+const newerBuild = 'test/integration/cluster/upgrade/newer-build.fixture.ts';
 
 const isOutdated = ({ module, from }: SourcePatch): boolean =>
   !files.some((path) => `/${path}`.endsWith(module) && readSource(path).includes(from));
@@ -59,7 +59,7 @@ test('no other file patches modules', () => {
     ...patchModules,
     newerBuild,
     // This hook replaces the same text as the simulated next release.
-    'test/integration/upgrade/older-build.fixture.ts',
+    'test/integration/cluster/upgrade/older-build.fixture.ts',
     'test/server-simulator/platform/mutant-schemata.ts',
     'test/simulator/load-mutant.ts',
     'test/support/patch-sources.ts',

@@ -38,7 +38,7 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'mocks',
-    path: 'test/integration/hosts/fleet-start.test.ts',
+    path: 'test/integration/workloads/hosts/fleet-start.test.ts',
     because: "runs the minutes of a fleet's start on virtual time",
   },
   {
@@ -88,27 +88,27 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'mocks',
-    path: 'test/integration/leases/logins.test.ts',
+    path: 'test/integration/api/leases/logins.test.ts',
     because: 'lengthens a fixed timer, so that the test asserts no speed',
   },
   {
     rule: 'mocks',
-    path: 'test/integration/namespaces/deletion.slow.test.ts',
+    path: 'test/integration/api/namespaces/deletion.slow.test.ts',
     because: 'injects a fault: every commit after the first fails, as if the leader had died',
   },
   {
     rule: 'mocks',
-    path: 'test/integration/namespaces/idle-cost.slow.test.ts',
+    path: 'test/integration/api/namespaces/idle-cost.slow.test.ts',
     because: 'records the reads of the real state database',
   },
   {
     rule: 'mocks',
-    path: 'test/integration/access/grants.test.ts',
+    path: 'test/integration/access/inventory/grants.test.ts',
     because: 'records the calls that a real node creates, and replaces nothing',
   },
   {
     rule: 'mocks',
-    path: 'test/integration/listeners/batch.slow.test.ts',
+    path: 'test/integration/node/listeners/batch.slow.test.ts',
     because: 'counts the quorum rounds and file writes of a real node, and replaces nothing',
   },
 

@@ -10,8 +10,8 @@ import { nextBasePort } from '../support/cluster/ports.ts';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { docCommandEnv } from '../docs/page-commands.ts';
-import { Machine, startAgentCluster } from '../integration/agent/agent.fixture.ts';
-import type { SecretsCluster } from '../integration/agent/secrets-cluster.fixture.ts';
+import { Machine, startAgentCluster } from '../integration/workloads/agent/agent.fixture.ts';
+import type { SecretsCluster } from '../integration/workloads/agent/secrets-cluster.fixture.ts';
 import { pause } from '../support/wait.ts';
 
 const spiffe = 'spiffe/role/hosts';

@@ -43,7 +43,7 @@ export interface Recording {
   readonly answers: readonly { readonly asked: RecordedRequest; readonly data: JsonObject }[];
 }
 
-export const recordingsFolder: string = join(import.meta.dirname, '../integration/recordings/testdata');
+export const recordingsFolder: string = join(import.meta.dirname, '../integration/cluster/recordings/testdata');
 export const oldestRecording: string = join(recordingsFolder, 'v13');
 export const getRecordedSnapshotPath = (folder: string): string => join(folder, 'snapshot.snap');
 

@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
-import { prepareForServices } from '@lockstep/test/integration/hosts/enrolled-host.fixture';
+import { prepareForServices } from '@lockstep/test/integration/workloads/hosts/enrolled-host.fixture';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import type { RequestFactory } from '../vault/scenarios.ts';
 

@@ -1,7 +1,7 @@
 // Sets up services and hosts as the guides in docs/services do.
 import type { Client, JsonObject } from '@lockstep/client/client';
 import { requestOrThrow } from '@lockstep/test/faults/grants/request-or-throw';
-import { prepareForServices } from '@lockstep/test/integration/hosts/enrolled-host.fixture';
+import { prepareForServices } from '@lockstep/test/integration/workloads/hosts/enrolled-host.fixture';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { requireStringField } from '@lockstep/test/support/require-string-field';
 import type { AgentLogin } from './enrolled-agent.ts';

@@ -1,5 +1,5 @@
 // Rules for request fields that Vault or OpenBao knows and an engine's routes do not declare. A route's own declaration
-// takes precedence. test/integration/openapi checks that no field is missing.
+// takes precedence. test/integration/api/openapi checks that no field is missing.
 import { isEmptyValue, unsupportedField } from './unsupported-field.ts';
 
 /** How to treat a group of undeclared fields. */

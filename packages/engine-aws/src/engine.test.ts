@@ -1,4 +1,4 @@
-// Tests that need no AWS. The others are in test/integration/aws.
+// Tests that need no AWS. The others are in test/integration/api/aws.
 import { randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { tryEngine, type TryEngineOptions } from '@lockstep/contract/try-engine';

@@ -1,4 +1,4 @@
-// The tests with OpenSSL and OpenBao are in test/integration/pki.
+// The tests with OpenSSL and OpenBao are in test/integration/api/pki.
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { readKeyUsage } from '@lockstep/x509/extensions';

@@ -47,7 +47,7 @@ const decodePart = (part: string): string => Buffer.from(part, 'base64url').toSt
 
 /**
  * An ACME server on a simulated clock, with the faults that real servers do not produce on demand. It checks no
- * signature or nonce. The tests in test/integration/public-ca use real servers.
+ * signature or nonce. The tests in test/integration/api/public-ca use real servers.
  */
 export class SimulatedCa {
   readonly orders: SimulatedOrder[] = [];

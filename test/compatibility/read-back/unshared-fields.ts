@@ -1,7 +1,7 @@
 // Checks the fields and paths that only one server has, which cannot be compared by reading them back.
 import { readFileSync } from 'node:fs';
 import { matchesGlob } from '@lockstep/contract/glob';
-import { extractFieldSchemas, findRoute } from '../../integration/openapi/request-fields.fixture.ts';
+import { extractFieldSchemas, findRoute } from '../../integration/api/openapi/request-fields.fixture.ts';
 import type { Fields } from '../differential/scenario.ts';
 import type { ProbedServer } from '../route-probes/probed-server.ts';
 import { listRoutes } from '../route-probes/routes.ts';

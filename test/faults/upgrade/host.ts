@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { PostgresqlTestServer } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { parseEnvFile } from '@lockstep/service/env-file';
-import { findHost, prepareForServices } from '../../integration/hosts/enrolled-host.fixture.ts';
+import { findHost, prepareForServices } from '../../integration/workloads/hosts/enrolled-host.fixture.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { type Account, enableDatabase } from './application.ts';

@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { startWebhookReceiver } from '../events/receiver.fixture.ts';
+import { startWebhookReceiver } from '../api/events/receiver.fixture.ts';
 import { requestDeadlineMs } from '@lockstep/server/limits';
 
 // This test blocks the write by removing the quorum. Sealing the node during the write would have the same effect.

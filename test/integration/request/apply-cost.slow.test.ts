@@ -26,7 +26,7 @@ import {
 } from '../../support/recorded-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { recordPluginMount } from '../recordings/plugin-scenario.fixture.ts';
+import { recordPluginMount } from '../cluster/recordings/plugin-scenario.fixture.ts';
 
 const folder = createTemporaryFolder('lockstep-apply-cost-');
 const cluster = { clusterId: 'apply-cost', staticKey: randomBytes(32), startMs: Date.now() };

@@ -1,6 +1,6 @@
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { createShopTenant } from '../services/team.fixture.ts';
+import { createShopTenant } from '../workloads/services/team.fixture.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());

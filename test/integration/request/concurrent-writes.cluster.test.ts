@@ -15,7 +15,7 @@ import {
   logInWithJwt,
   manageServices,
   prepareNamespace,
-} from '../services/team.fixture.ts';
+} from '../workloads/services/team.fixture.ts';
 
 const clientCount = 64;
 const agent = new HttpClient();

@@ -2,7 +2,7 @@ import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { computePasscode, createMfaUser } from '../../support/login-mfa.fixture.ts';
 import { readPlaintextFromDisk } from '../../support/plaintext-on-disk.fixture.ts';
-import { RelyingParty, setUpProvider } from '../oidc-provider/relying-party.fixture.ts';
+import { RelyingParty, setUpProvider } from '../api/oidc-provider/relying-party.fixture.ts';
 
 const node = await startTestNode();
 const root = node.client;

@@ -8,7 +8,7 @@ import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest';
 import { startTestNode, TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { PluginDirectory } from '../plugins/scripted-mounts.fixture.ts';
+import { PluginDirectory } from '../api/plugins/scripted-mounts.fixture.ts';
 
 const cluster = await TestCluster.start({ nodes: 3, hasKv: true, isInProcess: true });
 afterAll(() => cluster.close());

@@ -3,8 +3,8 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { enrollAppRole, setUpFleet } from '../../support/fleet.fixture.ts';
 import { createKvTenant, grantPolicy } from '../../support/tenants.fixture.ts';
 import type { TestResponse } from '../../support/test-client.ts';
-import { containPrincipal, listPaths } from '../containment/containment.fixture.ts';
-import { rule } from '../services/team.fixture.ts';
+import { containPrincipal, listPaths } from '../access/containment/containment.fixture.ts';
+import { rule } from '../workloads/services/team.fixture.ts';
 
 const node = await startTestNode({ hasTls: true });
 afterAll(() => node.close());

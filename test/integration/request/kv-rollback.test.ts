@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { createKvTenant, grantPolicy, logInNewUser } from '../../support/tenants.fixture.ts';
-import { rule } from '../services/team.fixture.ts';
+import { rule } from '../workloads/services/team.fixture.ts';
 
 const node = await startTestNode();
 const root = node.client;

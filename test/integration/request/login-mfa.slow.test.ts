@@ -8,7 +8,7 @@ import { getAt } from '../../support/get-at.ts';
 import { computePasscode, createMfaUser, type MfaUser, type WriteAsRoot } from '../../support/login-mfa.fixture.ts';
 import type { JsonFields, TestResponse } from '../../support/test-client.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { startGrpcTestNode } from '../listeners/grpc-node.fixture.ts';
+import { startGrpcTestNode } from '../node/listeners/grpc-node.fixture.ts';
 
 type Fields = { readonly [name: string]: unknown };
 type Headers = { readonly [name: string]: string };

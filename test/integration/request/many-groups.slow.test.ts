@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { lookUpSelf } from '../../support/fleet.fixture.ts';
 import type { TestClient } from '../../support/test-client.ts';
-import { decodeClaims, RelyingParty, setUpProvider } from '../oidc-provider/relying-party.fixture.ts';
+import { decodeClaims, RelyingParty, setUpProvider } from '../api/oidc-provider/relying-party.fixture.ts';
 
 const node = await startTestNode();
 const root = node.client;

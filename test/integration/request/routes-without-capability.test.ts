@@ -2,7 +2,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { createKvTenant, grantPolicy } from '../../support/tenants.fixture.ts';
 import type { TestClient } from '../../support/test-client.ts';
-import { rule } from '../services/team.fixture.ts';
+import { rule } from '../workloads/services/team.fixture.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { mountEveryEngine } from '../../support/mount-types.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { listBodyFields } from '../openapi/request-fields.fixture.ts';
+import { listBodyFields } from '../api/openapi/request-fields.fixture.ts';
 
 // Sends recognizable fake secrets to every input that accepts a secret, in valid and invalid requests. The secrets must
 // appear nowhere except in successful responses.

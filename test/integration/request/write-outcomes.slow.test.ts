@@ -12,7 +12,7 @@ import { handleRequest } from '@lockstep/server/request/handle-request';
 import type { Runtime } from '@lockstep/server/request/runtime/runtime';
 import { afterAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { PluginDirectory } from '../plugins/scripted-mounts.fixture.ts';
+import { PluginDirectory } from '../api/plugins/scripted-mounts.fixture.ts';
 
 const plugins = new PluginDirectory();
 const node = await startTestNode({ settings: plugins.settings });

@@ -1,4 +1,5 @@
-// test/kubelet and test/integration/agent/pod-volume.external.test.ts have the tests that need mounts or a kubelet.
+// test/kubelet and test/integration/workloads/agent/pod-volume.external.test.ts have the tests that need mounts
+// or a kubelet.
 import { inspect } from 'node:util';
 import { UnsecuredJWT } from 'jose';
 import { describe, expect, it } from 'vitest';

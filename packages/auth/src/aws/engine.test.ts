@@ -10,7 +10,7 @@ import { aws } from './engine.ts';
 import { checkLogin } from '../roles/check-login.fixture.ts';
 
 // Tests hostile requests and responses with a stand-in for AWS, which accepts every signature and opens no connection.
-// test/integration/aws tests real signatures.
+// test/integration/api/aws tests real signatures.
 vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
 const account = 'arn:aws:iam::111122223333';
 const sessionToken = 'SessionTokenCanary';

@@ -1,4 +1,4 @@
-// A tenant chooses the servers. The tests against BIND and moto are in test/integration/public-ca.
+// A tenant chooses the servers. The tests against BIND and moto are in test/integration/api/public-ca.
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:net';

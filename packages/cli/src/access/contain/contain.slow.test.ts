@@ -1,4 +1,4 @@
-import { createStuckAccount } from '@lockstep/test/integration/containment/stuck-account.fixture';
+import { createStuckAccount } from '@lockstep/test/integration/access/containment/stuck-account.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ClusterFileHarness, openClusterFileHarness } from '../../config/cluster-file/cluster-file.fixture.ts';
 

@@ -1,7 +1,7 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createStuckAccount } from '@lockstep/test/integration/containment/stuck-account.fixture';
+import { createStuckAccount } from '@lockstep/test/integration/access/containment/stuck-account.fixture';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import { expect, test } from 'vitest';
 import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';

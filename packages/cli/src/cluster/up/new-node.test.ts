@@ -9,7 +9,7 @@ import { createNode } from './new-node.ts';
 import { planConfig } from './node-config.ts';
 import { locateFolder, prepareFolder } from './node-folder.ts';
 
-const recording = join(import.meta.dirname, '../../../../../test/integration/upgrade/testdata/moved-from-rc1');
+const recording = join(import.meta.dirname, '../../../../../test/integration/cluster/upgrade/testdata/moved-from-rc1');
 
 test('refuses to restore a snapshot of 0.1.0-rc.1 before it changes the folder', async () => {
   const home = mkdtempSync(join(tmpdir(), 'lockstep-new-node-'));

@@ -1,4 +1,4 @@
-// Fixed cases. test/integration/cluster-file has the same promise for generated data.
+// Fixed cases. test/integration/api/cluster-file has the same promise for generated data.
 import { X509Certificate } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,6 +1,10 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findHost, HostMachine, prepareForServices } from '@lockstep/test/integration/hosts/enrolled-host.fixture';
+import {
+  findHost,
+  HostMachine,
+  prepareForServices,
+} from '@lockstep/test/integration/workloads/hosts/enrolled-host.fixture';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type CliResult, createTerminal, runCli } from '../../program/run-cli.fixture.ts';

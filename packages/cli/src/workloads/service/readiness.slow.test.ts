@@ -3,7 +3,11 @@ import { join } from 'node:path';
 import { createTerminal, runCli } from '../../program/run-cli.fixture.ts';
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
-import { findHost, HostMachine, prepareForServices } from '@lockstep/test/integration/hosts/enrolled-host.fixture';
+import {
+  findHost,
+  HostMachine,
+  prepareForServices,
+} from '@lockstep/test/integration/workloads/hosts/enrolled-host.fixture';
 
 const node = await startTestNode();
 afterAll(() => node.close());

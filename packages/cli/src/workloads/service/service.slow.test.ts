@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { enrollHost, report } from '@lockstep/test/integration/services/diagnosis.fixture';
+import { enrollHost, report } from '@lockstep/test/integration/workloads/services/diagnosis.fixture';
 import {
   anyPlace,
   createTeam,
@@ -10,7 +10,7 @@ import {
   manageServices,
   prepareNamespace,
   rule,
-} from '@lockstep/test/integration/services/team.fixture';
+} from '@lockstep/test/integration/workloads/services/team.fixture';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';

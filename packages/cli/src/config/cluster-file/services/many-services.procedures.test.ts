@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { prepareForServices } from '@lockstep/test/integration/hosts/enrolled-host.fixture';
+import { prepareForServices } from '@lockstep/test/integration/workloads/hosts/enrolled-host.fixture';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { expect, onTestFinished, test } from 'vitest';
 import { openClusterFileHarness } from '../cluster-file.fixture.ts';

@@ -1,0 +1,371 @@
+// The server's side of a rollout. The tests send the requests of the agents.
+import type { RolloutAssignment, RolloutRequest } from '@lockstep/reports/rollout-reports';
+import type { RolloutStatus } from '@lockstep/reports/rollout-status';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { startTestNode } from '../../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../../support/cluster/test-node.ts';
+import { getAt } from '../../../support/get-at.ts';
+import type { TestClient } from '../../../support/test-client.ts';
+import { containPrincipal, startContainment } from '../../access/containment/containment.fixture.ts';
+import { enrollHost, readCheck, readStatus, report } from './diagnosis.fixture.ts';
+import { createTeam, logInOnHost, manageServices, prepareNamespace, rule } from './team.fixture.ts';
+
+let node: TestNode;
+let root: TestClient;
+let team: TestClient;
+let serviceCount = 0;
+beforeAll(async () => {
+  node = await startTestNode();
+  root = node.client;
+  await prepareNamespace(root);
+  team = await createTeam(root, 'shop', manageServices + rule('secret/data/shop/*', 'read'));
+});
+afterAll(() => node.close());
+
+const describeAssignment = ({ is_trial: isTrial, secrets }: RolloutAssignment): string =>
+  `${isTrial ? 'try' : 'run'} ${secrets.map(({ version }) => version).join()}`;
+
+/** Starts a host. Its functions return the next assignment, such as `try 2` for a slot with version 2 of the secret. */
+async function startHost(service: string, name: string, group = 'web') {
+  const session = await enrollHost(root, name, [], group);
+  onTestFinished(async () => {
+    await root.status('POST', `sys/hosts/groups/${group}/remove`, { body: { name } });
+  });
+  const state = { revision: '', trial: '', etag: '' };
+  const send = async (request: Partial<RolloutRequest> = {}): Promise<string> => {
+    const response = await session.send('POST', `sys/services/${service}/rollout`, {
+      revision: state.revision,
+      ...request,
+    });
+    const assignment = getAt(response, 'data') as RolloutAssignment;
+    Object.assign(state, { [assignment.is_trial ? 'trial' : 'revision']: assignment.id, etag: assignment.etag });
+    await report(session, [{ name: service, revision: state.revision }]);
+    return describeAssignment(assignment);
+  };
+  await send();
+  return {
+    name,
+    session,
+    ask: () => send(),
+    restart: () => send({ revision: '' }),
+    pass: () => send({ revision: state.trial, trial: state.trial, result: 'passed' }),
+    fail: () => send({ trial: state.trial, result: 'failed', error: 'it\u001bcrashed' }),
+    isWoken: async (): Promise<boolean> => {
+      const holders = [{ token: session.token, reads: { [`sys/services/${service}/rollout`]: state.etag } }];
+      return JSON.stringify(await session.send('POST', 'sys/revalidate', { holders })).includes('/rollout');
+    },
+  };
+}
+
+/** Declares a service whose four hosts run version 1 of its secret. */
+async function startService(settings: object = {}) {
+  const name = `shop-${++serviceCount}`;
+  const path = `sys/services/${name}`;
+  const secret = `shop/${name}`;
+  const put = (key: string) => root.send('POST', `secret/data/${secret}`, { data: { key } });
+  const declare = (more: object = {}) =>
+    team.send('POST', path, {
+      owner: 'shop',
+      runs_on: { hosts: 'web' },
+      env: { A: `secret/${secret}` },
+      ...settings,
+      ...more,
+    });
+  await put('one');
+  await declare();
+  const start = (suffix: string) => startHost(name, `${name}-${suffix}`);
+  const [a, b, c, d] = await Promise.all([start('a'), start('b'), start('c'), start('d')]);
+  const read = async () => (await team.read(`${path}/rollout`)) as RolloutStatus;
+  const halt = async (): Promise<void> => {
+    await put('two');
+    expect([await a.ask(), await a.fail(), await a.ask(), await b.ask()]).toEqual(['try 2', 'run 1', 'run 1', 'run 1']);
+  };
+  /** Returns the `retained` of a host that has the latest version. */
+  const listLatest = async (): Promise<readonly string[]> => {
+    const metadata = await root.read(`secret/data/${secret}`, 'data.metadata');
+    const { version, created_time: time } = metadata as { version: number; created_time: string };
+    return [`${version}:${Date.parse(time)}:secret/${secret}`];
+  };
+  return { name, path, secret, put, declare, read, halt, listLatest, a, b, c, d };
+}
+
+test.each([
+  [undefined, 1],
+  ['2', 2],
+  ['26%', 2],
+  ['100%', 3],
+])('the first host goes alone, and then max_parallel %s admits %i', async (limit, count) => {
+  const { put, a, b, c, d } = await startService(limit === undefined ? {} : { rollout: { max_parallel: limit } });
+  await put('two');
+  expect([await a.ask(), await a.ask(), await b.ask(), await c.restart()]).toEqual([
+    'try 2',
+    'try 2',
+    'run 1',
+    'run 1',
+  ]);
+  expect(await b.isWoken()).toBe(false);
+  expect([await a.pass(), await a.pass(), await b.isWoken()]).toEqual(['run 2', 'run 2', true]);
+  const answers = await Promise.all([b.ask(), c.ask(), d.ask()]);
+  expect(answers.filter((answer) => answer === 'try 2')).toHaveLength(count);
+});
+
+test('a failure halts the revision, fails the check, and a new revision starts again', async () => {
+  const { name, put, halt, read, a, b, c, d } = await startService();
+  await halt();
+  expect([await c.restart(), await b.isWoken()]).toEqual(['run 1', false]);
+  expect((await readCheck(team, name)).steps.filter(({ result }) => result === 'failed')).toMatchObject([
+    { kind: 'rollout', message: `halted by ${a.name}: it crashed` },
+  ]);
+  expect((await readStatus(team, name)).rollout).toMatchObject({ state: 'halted', updated: [] });
+  await put('three');
+  for (const host of [a, b, c, d]) {
+    expect((await read()).state).toBe('in-progress');
+    expect([await host.ask(), await host.pass()]).toEqual(['try 3', 'run 3']);
+  }
+  expect([(await read()).state, (await readCheck(team, name)).ok]).toEqual(['complete', true]);
+});
+
+test('a new revision waits until the failed host has returned to its previous values', async () => {
+  const { put, a, b } = await startService();
+  await put('two');
+  await a.ask();
+  await put('three');
+  expect([await b.ask(), await a.fail(), await b.ask(), await a.ask()]).toEqual(['run 1', 'run 1', 'run 1', 'try 3']);
+});
+
+test.each([
+  [1, 'run 1'],
+  [3, 'run 2'],
+])('after %i of four hosts have passed and one has failed, a starting host must %s', async (count, expected) => {
+  const { put, a, b, c, d } = await startService();
+  await put('two');
+  for (const host of [a, b, c].slice(0, count)) await host.ask().then(host.pass);
+  await d.ask();
+  expect([await d.fail(), await a.ask(), await b.restart()]).toEqual(['run 1', 'run 2', expected]);
+});
+
+test('a removed or contained host loses its slot, and a silent one halts the revision', async () => {
+  const { put, read, a, b, c, d } = await startService();
+  await put('two');
+  await a.ask();
+  await root.write('sys/hosts/groups/web/remove', { name: a.name });
+  expect(await b.ask()).toBe('try 2');
+  await startContainment(node.client, b.name);
+  expect(await c.ask()).toBe('try 2');
+  node.advance(301_000);
+  await expect.poll(read).toMatchObject({ state: 'halted', halt: { host: c.name } });
+  expect([await d.ask(), await c.pass()]).toEqual(['run 1', 'run 1']);
+});
+
+test.each(['delete', 'destroy'])('%s of the old version ends the wait', async (action) => {
+  const { secret, halt, a, b } = await startService();
+  await halt();
+  await root.write(`secret/${action}/${secret}`, { versions: [1] });
+  expect([await b.isWoken(), await a.ask(), await b.ask()]).toEqual([true, 'run 2', 'run 2']);
+});
+
+test('a secret or service that is created again does not continue the rollout', async () => {
+  const { path, secret, put, declare, halt, read, b } = await startService();
+  await halt();
+  await root.call('DELETE', `secret/metadata/${secret}`);
+  await put('one').then(() => put('two'));
+  expect([await b.ask(), await b.ask()]).toEqual(['run 0', 'try 2']);
+  await put('three');
+  await team.call('DELETE', path);
+  await declare();
+  expect([(await read()).halt, await b.ask()]).toEqual([null, 'run 3']);
+});
+
+test('running hosts keep a version that max_versions has removed, and starting hosts get the newest', async () => {
+  const { secret, halt, c } = await startService();
+  await root.write(`secret/metadata/${secret}`, { max_versions: 1 });
+  await halt();
+  expect(await c.restart()).toBe('run 2');
+});
+
+test('only an owner skips the slots, and only a host of the service takes one', async () => {
+  const { name, path, halt, a, b } = await startService();
+  await halt();
+  await team.write('sys/services/shop-elsewhere', { owner: 'shop', runs_on: { hosts: 'other' } });
+  const post = (session: TestClient, target: string, body: { now?: true }) =>
+    node.call('POST', `${target}/rollout`, { token: session.token, body });
+  const outsider = await createTeam(root, 'other', manageServices);
+  const own = await logInOnHost(a.session, 'web', name);
+  for (const session of [a.session, own, outsider]) expect((await post(session, path, { now: true })).status).toBe(403);
+  expect([(await post(own, path, {})).status, (await post(team, path, {})).status]).toEqual([403, 400]);
+  for (const other of ['sys/services/shop-elsewhere', 'sys/services/shop-missing']) {
+    expect((await post(a.session, other, {})).text).toContain('is not that of a host on which the service');
+    expect((await a.session.call('GET', `${other}/rollout`)).status).toBe(403);
+  }
+  await team.write(`${path}/rollout`, { now: true });
+  expect([await b.isWoken(), await a.ask(), await b.ask()]).toEqual([true, 'run 2', 'run 2']);
+});
+
+test('only an owner replaces the credentials, on one host first, and a later write does not repeat that', async () => {
+  const { name, path, declare, a, b } = await startService();
+  const body = { owner: 'shop', runs_on: { hosts: 'web' }, replace_credentials: true };
+  const outsider = await createTeam(root, 'third', manageServices);
+  const own = await logInOnHost(a.session, 'web', name);
+  for (const session of [a.session, own, outsider]) expect(await session.status('POST', path, { body })).toBe(403);
+  await declare({ replace_credentials: true });
+  expect([await a.ask(), await b.ask()]).toEqual(['try 1', 'run 1']);
+  await declare();
+  expect(await team.read(path)).toMatchObject({ version: 2, delivery: { credentials_generation: 1 } });
+});
+
+test('a check warns of a host whose report omits its versions', async () => {
+  const { name, a } = await startService();
+  await report(a.session, [{ name, retained: ['*'] }]);
+  expect(JSON.stringify(await readCheck(team, name))).toContain('may keep earlier versions');
+});
+
+test("a deleted service's versions stay in a host's report until the host no longer lists it", async () => {
+  const { name, path, listLatest, a } = await startService();
+  const retained = await listLatest();
+  const listServices = () => root.read(`sys/hosts?name=${a.name}`, 'data.hosts.0.services');
+  await report(a.session, [{ name, retained }]);
+  await team.call('DELETE', path);
+  await report(a.session, [{ name, version: 0, ready: false, error: 'it does not exist' }]);
+  expect(await listServices()).toMatchObject([{ name, retained }]);
+  await report(a.session, []);
+  expect(await listServices()).toEqual([]);
+});
+
+test('a contained host stays revoked after its release', async () => {
+  const { a } = await startService();
+  const operator = node.client;
+  await operator.write('sys/containment/release', {
+    principal: (await containPrincipal(operator, a.name)).containment.id,
+  });
+  expect(await root.read(`sys/hosts?name=${a.name}`, 'data.hosts.0.state')).toBe('revoked');
+});
+
+test('a host stays ready by repeating the ID of its stored report, and of no other', async () => {
+  const { name, a } = await startService();
+  const send = (body: object) => a.session.status('POST', 'sys/hosts/self', { body: { agent_version: '1', ...body } });
+  const listServices = () => root.read(`sys/hosts?name=${a.name}`, 'data.hosts.0.services');
+  await send({ id: 'one', services: [{ name, version: 1, ready: true }] });
+  node.advance(4 * 60_000);
+  expect(await send({ repeats: 'two' })).toBe(400);
+  expect(await send({ repeats: 'one', services: [{ name }] })).toBe(400);
+  expect(await listServices()).toMatchObject([{ name, ready: false }]);
+  expect(await send({ repeats: 'one' })).toBe(204);
+  expect(await listServices()).toMatchObject([{ name, ready: true }]);
+});
+
+test('a host is not updated until its program has the versions of the revision', async () => {
+  const { name, path, put, read, listLatest, a } = await startService();
+  const retained = await listLatest();
+  await put('two');
+  await team.write(`${path}/rollout`, { now: true });
+  const revision = (await read()).newest.id;
+  await report(a.session, [{ name, revision, retained }]);
+  expect((await read()).updated).toEqual([]);
+  await report(a.session, [{ name, revision, retained: await listLatest() }]);
+  expect((await read()).updated).toEqual([a.name]);
+});
+
+test.each([
+  ['data', true, 2],
+  ['data', false, 2],
+  ['metadata', true, 1],
+  ['metadata', false, 1],
+])('one host tries a write that follows a deletion of the %s (noticed: %s)', async (kind, isNoticed, version) => {
+  const { secret, put, a, b, c } = await startService();
+  await root.send('DELETE', `secret/${kind}/${secret}`);
+  if (isNoticed) await c.ask();
+  await put('bad');
+  expect([await a.ask(), await a.ask(), await b.ask()]).toEqual(['run 0', `try ${version}`, 'run 0']);
+  expect([await a.fail(), await a.ask(), await c.ask()]).toEqual(['run 0', 'run 0', 'run 0']);
+  expect(await c.restart()).toBe(`run ${version}`);
+});
+
+test('one host tries a write that directly follows the destruction of the running version', async () => {
+  const { secret, put, a, b } = await startService();
+  await root.write(`secret/destroy/${secret}`, { versions: [1] });
+  await put('bad');
+  expect([await a.ask(), await a.ask(), await b.ask()]).toEqual(['run 0', 'try 2', 'run 0']);
+});
+
+test('the first version of a missing secret needs no trial', async () => {
+  const { a, b } = await startService({ env: { A: 'secret/shop/late' } });
+  await root.write('secret/data/shop/late', { data: { key: 'one' } });
+  expect([await a.ask(), await b.ask()]).toEqual(['run 1', 'run 1']);
+});
+
+test('silent hosts add no slots, and do not make one passed host a majority', async () => {
+  const { name, put, a, b, c } = await startService({ rollout: { max_parallel: '50%' } });
+  node.advance(3 * 60_000);
+  await put('two');
+  expect((await readStatus(team, name)).instances.filter((one) => one.report?.ready)).toEqual([]);
+  await a.ask().then(a.pass);
+  expect([await b.ask(), await c.ask()]).toEqual(['try 2', 'run 1']);
+  expect([await b.fail(), await c.restart()]).toEqual(['run 1', 'run 1']);
+});
+
+test('removing a host group revokes only its own tokens and SVIDs, even if it is added again', async () => {
+  const { name, secret, declare, a } = await startService({ runs_on: { hosts: ['web', 'jobs'] } });
+  const { session } = await startHost(name, `${name}-job`, 'jobs');
+  const mint = { audience: 'lockstep', workload: { name } };
+  const jwt = await session.write('spiffe/role/hosts-jobs/mintjwt', mint, 'data.token');
+  const tokens = [await logInOnHost(a.session, 'web', name), await logInOnHost(session, 'jobs', name)];
+  const readAll = () => Promise.all(tokens.map((one) => one.status('GET', `secret/data/${secret}`)));
+  await declare({ runs_on: { hosts: 'web' } });
+  expect(await readAll()).toEqual([200, 403]);
+  await declare();
+  tokens.push(await logInOnHost(session, 'jobs', name));
+  expect(await readAll()).toEqual([200, 403, 200]);
+  await expect(root.with({ token: '' }).write('auth/spiffe/login', { role: `service-${name}`, jwt })).rejects.toThrow(
+    'denied',
+  );
+});
+
+test('the deletion of one secret does not deliver the halted change of another', async () => {
+  const putSecond = (key: string) => root.send('POST', 'secret/data/shop/z', { data: { key } });
+  await putSecond('one');
+  const { path, secret, put, declare, read, a, b, c } = await startService();
+  await declare({ env: { A: `secret/${secret}`, B: 'secret/shop/z' } });
+  await team.write(`${path}/rollout`, { now: true });
+  await Promise.all([a.ask(), b.ask()]);
+  await put('bad').then(() => putSecond('two'));
+  expect([await a.ask(), await a.fail(), await a.ask()]).toEqual(['try 2,2', 'run 1,1', 'run 1,1']);
+  await root.write('secret/destroy/shop/z', { versions: [1] });
+  expect([await b.isWoken(), await b.ask(), await c.restart()]).toEqual([true, 'run 1,2', 'run 1,2']);
+  expect([(await read()).state, await b.isWoken(), await b.ask()]).toEqual(['halted', false, 'run 1,2']);
+  await root.write('secret/delete/shop/z', { versions: [2] });
+  expect(await b.ask()).toBe('run 1,0');
+  await putSecond('three');
+  expect([await b.ask(), await b.ask(), await c.ask()]).toEqual(['try 2,3', 'try 2,3', 'run 1,0']);
+});
+
+test('the first host of each group goes alone, and a percentage also applies to each group', async () => {
+  const settings = { runs_on: { hosts: ['web', 'jobs'] }, rollout: { max_parallel: '50%' } };
+  const { name, put, a } = await startService(settings);
+  const start = (suffix: string) => startHost(name, `${name}-${suffix}`, 'jobs');
+  const [w, x, y, z] = await Promise.all([start('w'), start('x'), start('y'), start('z')]);
+  await put('two');
+  await a.ask().then(a.pass);
+  expect([await w.ask(), await x.ask(), await x.isWoken()]).toEqual(['try 2', 'run 1', false]);
+  await w.pass();
+  expect([await x.isWoken(), await x.ask(), await y.ask(), await z.ask()]).toEqual([true, 'try 2', 'try 2', 'run 1']);
+});
+
+test('hosts ask again if the slots are skipped before their first reports', async () => {
+  const { path, put, a, b, c, d } = await startService();
+  for (const { session } of [a, b, c, d]) await report(session, []);
+  await team.write(`${path}/rollout`, { now: true });
+  expect([await a.isWoken(), await a.ask(), await b.isWoken()]).toEqual([true, 'run 1', false]);
+  await put('two');
+  expect([await a.ask(), await b.ask()]).toEqual(['try 2', 'run 1']);
+});
+
+test('a version whose number is reused after a restore is a new revision', async () => {
+  const { put, a, b } = await startService();
+  const operator = node.client;
+  const { bytes } = await operator.call('GET', 'sys/storage/raft/snapshot');
+  await put('lost');
+  await a.ask().then(a.pass);
+  await operator.write('sys/storage/raft/snapshot', bytes);
+  await put('two');
+  expect([await a.ask(), await a.ask(), await b.ask()]).toEqual(['run 1', 'try 2', 'run 1']);
+});
