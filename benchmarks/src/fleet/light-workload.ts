@@ -1,7 +1,7 @@
 import { createLoggedHealth, type ItemHealth } from '@lockstep/agent/workload/item-health';
 import type { AgentContext } from '@lockstep/agent/workload/context';
 import { type SourceValue, type ValueSource, WorkloadCredentials } from '@lockstep/agent/workload/credentials';
-import { deliveryDelayMs } from '@lockstep/agent/workload/limits';
+import { deliveryDelayMs } from '@lockstep/agent/workload/workload';
 import type { PinnedSecret, WorkloadOptions, WorkloadStatus } from '@lockstep/agent/workload/options';
 import type { StartedWorkload } from '@lockstep/agent/workload/workload';
 import { formatRetainedVersion } from '@lockstep/service/retained-version';

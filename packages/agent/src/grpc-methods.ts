@@ -7,7 +7,9 @@ import {
   type UntypedHandleCall,
 } from '@grpc/grpc-js';
 import type { Codec } from '@lockstep/contract/wire';
-import { statusDetailsLengthMax } from './limits.ts';
+
+/** Maximum length of a gRPC status message. Some clients close the connection if the trailers exceed 8 KiB. */
+const statusDetailsLengthMax = 2_000;
 
 /** An error that a handler returns to its caller, with a gRPC status code. */
 export class StatusError extends Error {

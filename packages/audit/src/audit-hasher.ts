@@ -1,11 +1,19 @@
 import { createHmac, type KeyObject } from 'node:crypto';
 import { GenerationalCache } from '@lockstep/contract/generational-cache';
-import {
-  auditHmacCacheSize,
-  cachedAuditListsMax,
-  auditHmacRepeatDetectionSetSize,
-  cacheableAuditValueLengthMax,
-} from './limits.ts';
+import { cachedAuditListsMax } from './limits.ts';
+
+/**
+ * Size of the cache of HMACs for repeated values, such as issuer certificates and accessors. The cache retains up to
+ * twice this many entries.
+ */
+export const auditHmacCacheSize = 512;
+/** Maximum length of a value whose HMAC is cached. Large enough for a chain of two certificates. */
+export const cacheableAuditValueLengthMax: number = 8 * 1024;
+/**
+ * Size of the set of recently computed HMACs, which is used to detect repeated values. The set can grow to twice this
+ * size.
+ */
+const auditHmacRepeatDetectionSetSize = 4096;
 
 /**
  * Computes the fingerprints that replace sensitive values in the audit log: `hmac-sha256:` followed by the hex HMAC

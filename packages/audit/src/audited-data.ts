@@ -4,14 +4,14 @@ import { type Json, type JsonObject, isRawNumber } from '@lockstep/contract/json
 import { isSecretField, type SecretDeclarations, type UserDataLocation } from '@lockstep/contract/secret-fields';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
 import type { AuditHasher } from './audit-hasher.ts';
-import {
-  auditDataDepthMax,
-  auditedDataCharsMax,
-  cachedHmacsPerAuditLineMax,
-  hashedValuesPerLineMax,
-  unauthenticatedAuditFieldLengthMax,
-  unauthenticatedAuditFieldsMax,
-} from './limits.ts';
+import { auditedDataCharsMax, hashedValuesPerLineMax, unauthenticatedAuditFieldLengthMax } from './limits.ts';
+
+/** Maximum nesting depth of audited data: the listeners' JSON limit (64) plus a few levels added by engines. */
+export const auditDataDepthMax = 72;
+/** Maximum hashed fields in an unauthenticated request's data. Every login has fewer. */
+export const unauthenticatedAuditFieldsMax = 8;
+/** Maximum values per request or response that enter the HMAC cache, so that a long list does not evict all entries. */
+export const cachedHmacsPerAuditLineMax = 64;
 
 /** The fields that a mount excludes from hashing, in its requests or in its responses. */
 export interface UnhashedAuditFields {

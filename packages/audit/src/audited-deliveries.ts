@@ -3,7 +3,14 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { AuditHasher } from './audit-hasher.ts';
 import { serializeWithHashedValues } from './audited-data.ts';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
-import { deliveredFieldCharsMax, deliveredFieldsMax } from './limits.ts';
+
+/**
+ * Maximum characters for the HMACs of single fields in the line of a delivery, so that the line usually fits a
+ * datagram.
+ */
+const deliveredFieldCharsMax = 16 * 1024;
+/** The HMACs of more fields than this exceed that limit. */
+const deliveredFieldsMax = 256;
 
 /**
  * Serializes the `deliveries` of a response line. After `deliveredFieldCharsMax`, each secret has one HMAC of its JSON.

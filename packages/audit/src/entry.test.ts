@@ -4,20 +4,16 @@ import { rootNamespace } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { serializeWithHashedValues } from './audited-data.ts';
+import {
+  serializeWithHashedValues,
+  auditDataDepthMax,
+  unauthenticatedAuditFieldsMax,
+  cachedHmacsPerAuditLineMax,
+} from './audited-data.ts';
 import type { AuditedCaller } from './audited-auth.ts';
 import { type AuditedRequest, type AuditedResponse, AuditEntryFormatter } from './entry.ts';
-import { AuditHasher } from './audit-hasher.ts';
-import {
-  auditDataDepthMax,
-  auditedDataCharsMax,
-  auditHmacCacheSize,
-  cacheableAuditValueLengthMax,
-  cachedHmacsPerAuditLineMax,
-  unauthenticatedAuditFieldLengthMax,
-  unauthenticatedAuditFieldsMax,
-  hashedValuesPerLineMax,
-} from './limits.ts';
+import { AuditHasher, auditHmacCacheSize, cacheableAuditValueLengthMax } from './audit-hasher.ts';
+import { auditedDataCharsMax, unauthenticatedAuditFieldLengthMax, hashedValuesPerLineMax } from './limits.ts';
 
 const key = createSecretKey(Buffer.alloc(32, 7));
 const fingerprints = new AuditHasher(key);

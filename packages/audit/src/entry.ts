@@ -22,14 +22,15 @@ import {
 import { serializeDeliveries } from './audited-deliveries.ts';
 import type { AuditHasher } from './audit-hasher.ts';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
-import {
-  auditedHeaderLengthMax,
-  auditedHeaderValuesMax,
-  auditedTextLengthMax,
-  auditedWarningsMax,
-  unauthenticatedAuditFieldLengthMax,
-} from './limits.ts';
+import { auditedTextLengthMax, unauthenticatedAuditFieldLengthMax } from './limits.ts';
 import { type AuditLineFormat, defaultLineFormat } from './line-format.ts';
+
+/** Maximum logged characters of a header value. It fits the User-Agent of any real client. */
+const auditedHeaderLengthMax = 512;
+/** Maximum logged values of one header. Further ones share one HMAC. */
+const auditedHeaderValuesMax = 8;
+/** Maximum logged warnings. Further ones share one HMAC. A combined request has fewer items. */
+const auditedWarningsMax = 64;
 
 // Formats audit entries in Vault's layout. test/compatibility/audit-format compares them with Vault's.
 //

@@ -3,8 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { openFileWriter } from './file/file-writer.ts';
-import { auditSearchBlockBytes } from './limits.ts';
-import { listNewestAuditedActions, type AuditPageQuery } from './newest-actions.ts';
+import { listNewestAuditedActions, type AuditPageQuery, auditSearchBlockBytes } from './newest-actions.ts';
 import { AuditTrail } from './trail.ts';
 
 let folder: string;

@@ -1,11 +1,6 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { listFilesNewestFirst } from './file/rotated-files.ts';
-import {
-  linesScannedForAuditResponseMax,
-  auditSearchBlockBytes,
-  searchBytesPerPageMax,
-  requestLinesAwaitingResponseMax,
-} from './limits.ts';
+import { requestLinesAwaitingResponseMax } from './limits.ts';
 import { resolveAuditFile, readAuditLinesFromOffset } from './read-lines-from.ts';
 import {
   listParts,
@@ -16,6 +11,16 @@ import {
 } from './query-trail.ts';
 import { parseHashChainLink, readFirstHashChainLink, stripLinePrefix } from './read-trail.ts';
 import { type AuditGap, findAuditGap, type GapQuery } from './search-gaps.ts';
+
+/** Size of the blocks in which an audit file is searched, newest first. One block holds about 10,000 lines. */
+export const auditSearchBlockBytes: number = 8 * 1024 * 1024;
+/** Maximum bytes searched per page, about one second of work. A compressed file is always searched in full. */
+const searchBytesPerPageMax = 64 * 1024 * 1024;
+/**
+ * Maximum extra lines that an audit search reads to find the response to a request. Covers a few seconds of logging at
+ * peak load.
+ */
+const linesScannedForAuditResponseMax = 20_000;
 
 export interface AuditPageQuery extends AuditQuery, GapQuery {
   readonly limit: number;

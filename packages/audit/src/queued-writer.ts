@@ -1,7 +1,10 @@
 import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { LockstepError } from '@lockstep/contract/errors';
 import { explainUntrustedCertificate } from '@lockstep/contract/untrusted-certificate';
-import { failedDeviceBackoffMs, deviceQueueCharsMax } from './limits.ts';
+import { deviceQueueCharsMax } from './limits.ts';
+
+/** Delay before a failed network device is retried, because each attempt can take the full timeout. */
+const failedDeviceBackoffMs = 1_000;
 
 export interface QueuedWriterOptions {
   readonly kind: string;

@@ -6,7 +6,13 @@ import { createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { tryParseJsonObject } from '@lockstep/contract/json';
-import { auditLineCharsMax, repeatedAuditCharsMax } from './limits.ts';
+import { auditLineCharsMax } from './limits.ts';
+
+/**
+ * Characters at the end of an audit file that a reader recognizes if the next file repeats them.
+ * Fits four full batches.
+ */
+const repeatedAuditCharsMax = 16 * 1024 * 1024;
 
 /** The fields that link an audit line to its predecessor in the hash chain. */
 export interface HashChainLink {

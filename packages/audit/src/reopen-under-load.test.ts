@@ -1,7 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { openFileWriter } from './file/file-writer.ts';
-import { fileWriteBatchCharsMax } from './limits.ts';
+import { openFileWriter, fileWriteBatchCharsMax } from './file/file-writer.ts';
 import { QueuedWriter } from './queued-writer.ts';
 
 const network = { kind: 'socket', label: '', batchLinesMax: 1, send: () => setImmediate(), drop: () => undefined };

@@ -1,7 +1,10 @@
 // Refuses a file that is not an audit log, without reading all of it.
 import { LockstepError } from '@lockstep/contract/errors';
-import { firstAuditLineBytesMax, linePrefixLengthMax } from './limits.ts';
+import { linePrefixLengthMax } from './limits.ts';
 import { openAuditStream } from './read-trail.ts';
+
+/** Bytes within which a file must have an audit line to count as a log. Fits a torn line and a whole one. */
+const firstAuditLineBytesMax = 32 * 1024 * 1024;
 
 /** Every audit line ends with this member, which is also in a line whose start is missing. */
 const chainMember = /"chain" ?: ?\{/;

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { auditLineCharsMax, deviceWriteDeadlineMs, pendingAuditLinesMax } from './limits.ts';
+import { auditLineCharsMax, deviceWriteDeadlineMs } from './limits.ts';
 import { openFileWriter } from './file/file-writer.ts';
-import { AuditTrail, type AuditTrailOptions } from './trail.ts';
+import { AuditTrail, type AuditTrailOptions, pendingAuditLinesMax } from './trail.ts';
 import { sortFilesOldestFirst } from './read-trail.ts';
 import { type RecordedChainHead, verifyAuditTrail } from './verify-trail.ts';
 

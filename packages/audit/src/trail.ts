@@ -1,13 +1,16 @@
 import { hash } from 'node:crypto';
 import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { LockstepError } from '@lockstep/contract/errors';
-import {
-  auditLineCharsMax,
-  deviceWriteDeadlineMs,
-  pendingAuditLinesMax,
-  refusedEntryReplacementBytesMax,
-} from './limits.ts';
+import { auditLineCharsMax, deviceWriteDeadlineMs } from './limits.ts';
 import { shortenEntry } from './shorten-entry.ts';
+
+/** Size of the entry that replaces one that a server has refused. The server's limit is unknown, but rarely lower. */
+const refusedEntryReplacementBytesMax = 16 * 1024;
+/**
+ * Maximum audit lines waiting to be written to one device. Requests are rejected beyond this limit. Each request
+ * produces two lines.
+ */
+export const pendingAuditLinesMax = 40_000;
 
 // line := [prefix]{"time":…,"type":…,<the entry's members>,
 //   "chain":{"run":…,["log":"unauthenticated",]"sequence":…,["lost":[[from,to],…],]"previous":…}}

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import {
-  clientAddressesPerAuditSummaryMax,
+  UnauthenticatedAuditLimiter,
   unauthenticatedAuditLineBurstMax,
   unauthenticatedAuditLinesPerSecond,
   droppedAuditLineSummaryIntervalMs,
-} from './limits.ts';
-import { UnauthenticatedAuditLimiter } from './unauthenticated-limiter.ts';
+  clientAddressesPerAuditSummaryMax,
+} from './unauthenticated-limiter.ts';
 
 let nowMs: number;
 let timers: { readonly atMs: number; readonly run: () => void }[];

@@ -1,9 +1,13 @@
-import {
-  clientAddressesPerAuditSummaryMax,
-  unauthenticatedAuditLineBurstMax,
-  unauthenticatedAuditLinesPerSecond,
-  droppedAuditLineSummaryIntervalMs,
-} from './limits.ts';
+/** Burst size of the rate limit on audit lines for rejected unauthenticated requests. */
+export const unauthenticatedAuditLineBurstMax = 500;
+/** Rate limit on audit lines for rejected unauthenticated requests. It caps their volume at about 1 GiB per day. */
+export const unauthenticatedAuditLinesPerSecond = 10;
+/** Interval between summary lines for unauthenticated requests that were not logged individually. */
+export const droppedAuditLineSummaryIntervalMs = 1_000;
+/**
+ * Maximum client addresses listed in one summary of unauthenticated requests. Further addresses are counted together.
+ */
+export const clientAddressesPerAuditSummaryMax = 20;
 
 export interface UnauthenticatedAuditLimiterOptions {
   readonly nowMs: () => number;

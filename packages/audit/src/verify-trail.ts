@@ -1,8 +1,11 @@
 import { hash } from 'node:crypto';
-import { deviceWriteDeadlineMs, problemsPerAuditTrailReportMax } from './limits.ts';
+import { deviceWriteDeadlineMs } from './limits.ts';
 import { type HashChainLink, type RawAuditLine, readAuditTrail, parseHashChainLink } from './read-trail.ts';
 import { initialChainHash } from './trail.ts';
 import { unauthenticatedDeviceSuffix, unauthenticatedFileSuffix } from './unauthenticated-log.ts';
+
+/** Maximum problems listed in a verification report. The rest are only counted. */
+const problemsPerAuditTrailReportMax = 100;
 
 export interface AuditTrailProblem {
   readonly file: string;

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { recentLatencyAgeMsMax } from './limits.ts';
-import { AuditWriteLatency } from './write-latency.ts';
+import { AuditWriteLatency, recentLatencyAgeMsMax } from './write-latency.ts';
 
 const repeat = (count: number, waitMs: number): number[] => Array.from({ length: count }, () => waitMs);
 

@@ -1,4 +1,7 @@
-import { recentLatencyAgeMsMax, recentLatencySamples } from './limits.ts';
+/** Number of lines whose median wait a node reports. One stalled request does not change it, and three slow ones do. */
+const recentLatencySamples = 9;
+/** Time without a line after which a node no longer reports that wait. */
+export const recentLatencyAgeMsMax: number = 15 * 60_000;
 
 /** Measures how long lines wait until the first device accepts them. A request waits for two lines. */
 export class AuditWriteLatency {

@@ -1,6 +1,9 @@
 import { durationField, type FieldSpec } from '@lockstep/contract/fields';
 import { fieldError } from '@lockstep/contract/errors';
-import { deviceWriteTimeoutSecondsDefault, deviceWriteTimeoutSecondsMax } from './limits.ts';
+import { deviceWriteTimeoutSecondsMax } from './limits.ts';
+
+/** Vault's default for `write_timeout`. */
+const deviceWriteTimeoutSecondsDefault = 2;
 
 const seconds = durationField({
   description: 'Timeout for a write to the device',

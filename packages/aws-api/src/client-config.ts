@@ -1,6 +1,8 @@
 import type { __Client as Client, __MetadataBearer as MetadataBearer } from '@aws-sdk/client-kms';
 import { LockstepError } from '@lockstep/contract/errors';
-import { entityReferencesMax } from './limits.ts';
+
+/** Maximum ampersands in a response. The SDK's parser takes 2 µs for each one. AWS percent-encodes policies. */
+const entityReferencesMax = 10_000;
 
 /** The options that all clients of the SDK have in common. */
 interface ClientConfig {

@@ -1,5 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { awsMessageLengthMax } from './limits.ts';
+
+/** Maximum length of the part of an error message that comes from AWS. */
+const awsMessageLengthMax = 500;
 
 /** The settings that an error tells the operator to check. */
 export interface AwsErrorAdvice {

@@ -8,8 +8,13 @@ import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireNodeEnvironment } from '@lockstep/contract/node-environment';
 import { loadOptionalPackage } from '@lockstep/contract/optional-package';
-import { apiResponseBytesMax, awsRequestTimeoutMs, defaultAttemptsMax } from './limits.ts';
+import { awsRequestTimeoutMs } from './limits.ts';
 import { buildClientConfig, replaceExpensiveXml } from './client-config.ts';
+
+/** Maximum size of an IAM or AssumeRole response. A role includes its trust policy and tags. */
+const apiResponseBytesMax = 256 * 1024;
+/** Attempts of each AWS API call unless `max_retries` is set, as in the AWS SDK. */
+const defaultAttemptsMax = 3;
 
 export type IamClient = IAM;
 export type KmsClient = KMS;

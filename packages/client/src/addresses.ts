@@ -4,9 +4,15 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { encodePem } from '@lockstep/contract/pem';
 import type { ClientOptions } from './client.ts';
-import { caFolderBytesMax, caFolderEntriesMax } from './limits.ts';
 import { readFileBytes } from './text-file.ts';
 import { listCertificates, loadCertificates, loadKeyPair, readTlsFile } from './tls-files.ts';
+
+/**
+ * Limits of a folder of CA certificates, which is read for each new connection.
+ * They fit a system's trust store several times.
+ */
+const caFolderEntriesMax = 2_000;
+const caFolderBytesMax = 8 * 1024 * 1024;
 
 export interface Address {
   /** The address exactly as the caller supplied it. */

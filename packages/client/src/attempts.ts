@@ -13,19 +13,27 @@ import type { EndpointPool, JudgedResult } from './endpoints/endpoint-pool.ts';
 import type { Endpoint } from './endpoints/endpoint.ts';
 import { probeIntervalMsMin, silenceMsMax } from './endpoints/limits.ts';
 import type { EpochTracker } from './epoch-tracker.ts';
-import {
-  attemptTimeoutMsMin,
-  defaultRequestAttemptsMax,
-  heartbeatTimeoutMs,
-  queuedRequestDeadlineMs,
-  queueRefusalsPerFailover,
-  requestDeadlineMsDefault,
-  requestBackoffMsInitial,
-  requestBackoffMsMax,
-  retriesPerSuccess,
-  retryBudgetMax,
-  timeoutRetriesMax,
-} from './limits.ts';
+import { requestDeadlineMsDefault, requestBackoffMsInitial, requestBackoffMsMax } from './limits.ts';
+
+/**
+ * Default deadline of a request with `mayQueue`. It is below the 60 seconds after which many load balancers end a
+ * request.
+ */
+const queuedRequestDeadlineMs = 55_000;
+/** Time without a heartbeat after which such a request leaves its node. A node sends one every two seconds. */
+const heartbeatTimeoutMs = 6_000;
+/** Such requests stay at a node that sheds them, but one in this many consecutive refusals moves the client. */
+const queueRefusalsPerFailover = 4;
+/** Default attempt limit per request: about five attempts per node in a three-node cluster, to ride out an election. */
+const defaultRequestAttemptsMax = 16;
+/** Retries that a client may make in a row after `unavailable` responses, before successes must earn more. */
+const retryBudgetMax = 100;
+/** Retries that each successful request earns. A client then adds at most 10% to the load of an overloaded cluster. */
+const retriesPerSuccess = 0.1;
+/** Minimum timeout per attempt, if the deadline allows. A write needs time for a quorum to fsync. */
+const attemptTimeoutMsMin = 1_000;
+/** Retries after which a node's timeout ends a request. The request itself may be too expensive. */
+const timeoutRetriesMax = 3;
 
 /** Result of one attempt to send a request to one address. */
 export type RequestAttemptResult<Data> =

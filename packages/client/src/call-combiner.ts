@@ -1,12 +1,23 @@
-import {
-  batchBytesMax,
-  batchItemsMax,
-  batchRetryDelayMs,
-  batchSilenceMs,
-  batchStallMs,
-  combinedCallsMax,
-  requestDeadlineMsDefault,
-} from './limits.ts';
+import { combinedCallsMax, requestDeadlineMsDefault } from './limits.ts';
+
+/** The server's limits for a batch. Some bytes are left for the envelope. */
+const batchItemsMax = 128;
+const batchBytesMax = 63 * 1024;
+/**
+ * Time without a result after which a batch no longer delays the next, if its remaining requests wait for an external
+ * system.
+ */
+const batchStallMs = 250;
+/**
+ * The least such time for other requests, which otherwise get half of their timeout.
+ * It is longer, so that a busy node gets no more connections.
+ */
+const batchSilenceMs = 2_000;
+/**
+ * Time for which a client sends single requests to an address that refused a batch.
+ * The server may then have been replaced.
+ */
+const batchRetryDelayMs = 10 * 60_000;
 
 /** One attempt of a call. */
 export interface CombinedRequest {

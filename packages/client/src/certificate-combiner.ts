@@ -16,14 +16,16 @@ import type {
   RequestOptions,
   UnknownOutcome,
 } from './client.ts';
-import {
-  combinedBytesMax,
-  combinedItemsMax,
-  combinedValuesMax,
-  combiningPauseMs,
-  pausedTargetsMax,
-  requestDeadlineMsDefault,
-} from './limits.ts';
+import { requestDeadlineMsDefault } from './limits.ts';
+
+/** The server's limits for a combined certificate request: its items, its bytes, and the values of all fields. */
+const combinedItemsMax = 32;
+const combinedBytesMax = 8 * 1024;
+const combinedValuesMax = 192;
+/** Time for which a token's requests to a role are sent singly after a node has declined to combine them. */
+const combiningPauseMs = 60_000;
+/** Maximum pairs of a token and a role for which a client remembers that. */
+const pausedTargetsMax = 1_024;
 
 /** A write that may be a request for a certificate. */
 interface Write<Data> {

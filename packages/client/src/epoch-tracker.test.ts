@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { EpochTracker } from './epoch-tracker.ts';
-import { trackedClustersMax } from './limits.ts';
+import { EpochTracker, trackedClustersMax } from './epoch-tracker.ts';
 
 test('rejects only an earlier epoch of the same cluster, and reports each change', () => {
   const changes: string[] = [];

@@ -1,4 +1,8 @@
-import { trackedClustersMax } from './limits.ts';
+/**
+ * Clusters whose epochs are remembered, and sent with each request.
+ * A client meets several only if its cluster is rebuilt.
+ */
+export const trackedClustersMax = 8;
 
 /** The HTTP header and gRPC metadata key. A response has one `CLUSTER:EPOCH`, and a request a comma-separated list. */
 export const epochHeader = 'x-lockstep-epoch';

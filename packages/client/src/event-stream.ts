@@ -10,10 +10,12 @@ import {
 import type { Outcome, RefusedOutcome, SubscribeOptions } from './client.ts';
 import { buildMetadata, createResultMapper, type GrpcMethod, type GrpcNodeConnection } from './grpc-call.ts';
 import { waitForConnection } from './grpc-channel.ts';
-import { resubscribeDelayMs } from './limits.ts';
 import type { Message } from './message-codec.ts';
 import { RequestError } from './request-error.ts';
 import { fromResponseMessage, toRequestMessage } from './typed-message.ts';
+
+/** Delay before an event subscription is resumed, so that a failing node is not called in a tight loop. */
+const resubscribeDelayMs = 250;
 
 export interface EventSource {
   readonly retrier: RequestRetrier;

@@ -3,7 +3,10 @@ import { ChannelCredentials, type ChannelOptions, connectivityState, Client as G
 import type { TlsMaterial } from './addresses.ts';
 import { resolveUndefinedOnAbort } from './waits.ts';
 import type { Endpoint } from './endpoints/endpoint.ts';
-import { connectTimeoutMs, responseBytesMax } from './limits.ts';
+import { responseBytesMax } from './limits.ts';
+
+/** How long to wait for a connection before the next address is tried. */
+const connectTimeoutMs = 2_000;
 
 /** Opens a persistent gRPC channel to one node. */
 export function openChannel({ address, ip }: Endpoint, { ca, ...identity }: TlsMaterial): GrpcClient {

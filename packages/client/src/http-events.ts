@@ -9,7 +9,10 @@ import {
   type HttpNodeConnectionPool,
   describeNetworkError,
 } from './http-exchange.ts';
-import { eventBytesMax, eventPingIntervalMs, requestDeadlineMsDefault } from './limits.ts';
+import { eventPingIntervalMs, requestDeadlineMsDefault } from './limits.ts';
+
+/** Maximum size of one event. Events contain only metadata. */
+const eventBytesMax = 1024 * 1024;
 
 /** Result of an event subscription: rejected by the server, never connected, or closed after connecting. */
 export type SubscriptionResult =

@@ -3,7 +3,10 @@ import { request } from 'node:https';
 import type { TLSSocket } from 'node:tls';
 import type { Address } from './addresses.ts';
 import { openHttpNodeConnectionPool, type TlsSettings } from './http-exchange.ts';
-import { presentedCertificatesMax, tunnelTimeoutMs } from './limits.ts';
+import { tunnelTimeoutMs } from './limits.ts';
+
+/** Maximum certificates that are read from a server's unverified chain. */
+const presentedCertificatesMax = 10;
 
 /**
  * Returns a server's certificate chain in DER, leaf first. Node.js appends the root if it trusts that by default.

@@ -1,7 +1,9 @@
 // Reads the files and pipes that users supply. The CLI, the agent and a node's configuration use no other reader.
 import { closeSync, openSync, readSync } from 'node:fs';
-import { inputBytesMax } from './limits.ts';
 import { decodeText, TextInputError } from './text-decoding.ts';
+
+/** Default size limit of a file or pipe that a user supplies. It fits a node's largest request, also in UTF-16. */
+const inputBytesMax = 4 * 1024 * 1024;
 
 export interface ReadOptions {
   /** Names the input in an error. The default is `the file PATH`. */

@@ -1,10 +1,12 @@
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DatabaseKind } from './database.ts';
-import { pluginFailureReportIntervalMs } from './limits.ts';
 import { openScriptPlugin } from './process/script-kind.ts';
 import type { PluginOptions } from './process/plugin-process.ts';
 import { openVaultPlugin, speaksDatabaseProtocol } from './vault/program-kind.ts';
+
+/** Minimum interval between reports of the same failure of a plugin. Each call can repeat a failed start. */
+const pluginFailureReportIntervalMs = 60_000;
 
 /** A database type implemented by a plugin. The owner must call `close` to stop the plugin's processes. */
 export interface PluginDatabaseKind extends DatabaseKind {

@@ -22,8 +22,12 @@ import {
   staticRolePrefix,
   staticUserPrefix,
 } from './keys.ts';
-import { orphanScanIntervalMs, rotationRetryDelayMs } from './limits.ts';
 import { findStaticRole, getNextRotationMs, getRootConfig } from './records.ts';
+
+/** Delay before the leader resumes an unfinished rotation. It exceeds the longest step. */
+const rotationRetryDelayMs = 30_000;
+/** Interval between scans for users that the mount created, but that have no lease. */
+const orphanScanIntervalMs = 10 * 60_000;
 
 /** Applies a fact to the state. Must be deterministic: no clock, randomness or I/O. */
 export function apply(state: WritableState, fact: AwssecretsFact, at: FactApplyContext): undefined {

@@ -9,9 +9,11 @@ import { Secret } from '@lockstep/contract/secret';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { type AwssecretsFact, type RootConfig, userKeysCodec } from './facts.generated.ts';
 import { rootConfigKey } from './keys.ts';
-import { usernameTemplateLengthMax } from './limits.ts';
 import { findLeaseConfig, getRootConfig, type WithKeys } from './records.ts';
 import { checkUsernameTemplate, defaultUsernameTemplate } from './usernames.ts';
+
+/** Maximum length of a username template. */
+const usernameTemplateLengthMax = 1_024;
 
 const rootConfigFields = {
   access_key: textField({

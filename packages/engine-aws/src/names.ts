@@ -2,7 +2,10 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
-import { listedMax, nameLengthMax } from './limits.ts';
+import { nameLengthMax } from './limits.ts';
+
+/** Maximum number of names in a list response without `limit`. */
+const listedMax = 10_000;
 
 const text = textField({ description: 'Name of the role', required: true, max: nameLengthMax });
 

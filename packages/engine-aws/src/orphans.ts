@@ -8,8 +8,15 @@ import { openIam } from './clients.ts';
 import { deleteUser } from './delete-user.ts';
 import type { AwssecretsFact } from './facts.generated.ts';
 import { leasedUserPrefix } from './keys.ts';
-import { orphansPerScanMax, userList, usernameLengthMax } from './limits.ts';
+import { usernameLengthMax } from './limits.ts';
 import { getRootConfig } from './records.ts';
+
+/** Maximum users that one scan deletes. Each takes about ten calls, and the next scan continues. */
+const orphansPerScanMax = 100;
+/**
+ * Page size and maximum pages of the list of users. An account has at most 5,000 users, and IAM may return short pages.
+ */
+const userList = { pageSize: 200, pagesMax: 100 } as const;
 
 /**
  * Deletes the IAM users that the mount created, but that have no lease.

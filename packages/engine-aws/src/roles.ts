@@ -18,9 +18,12 @@ import { Secret } from '@lockstep/contract/secret';
 import { usernameHmacSecretStorageKey } from '@lockstep/username-template/keys';
 import { type AwssecretsFact, type Role, roleCodec, type Tag } from './facts.generated.ts';
 import { rolePrefix } from './keys.ts';
-import { arnLengthMax, attachmentsMax, policyDocumentLengthMax } from './limits.ts';
+import { arnLengthMax, policyDocumentLengthMax } from './limits.ts';
 import { listNames, nameField } from './names.ts';
 import { findRole } from './records.ts';
+
+/** Maximum policies, groups or tags of a role. A policy or group takes one call to IAM, which allows 20 and 10. */
+const attachmentsMax = 50;
 
 /** The type of a role that was written with `policy`. */
 export const pathSelectedType = 'iam_user,federation_token';

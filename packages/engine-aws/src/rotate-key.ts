@@ -15,8 +15,13 @@ import { awaitsTakeOver } from '@lockstep/contract/take-over';
 import { ignoreMissing, withAwsErrors } from './aws-errors.ts';
 import { openIam, openSts, parseAccessKey, parseToken } from './clients.ts';
 import type { AccessKey, AwssecretsFact, RootConfig, Rotation, StaticRole, UserKeys } from './facts.generated.ts';
-import { keysPerUserMax, keyVerification, signatureLifetimeMs } from './limits.ts';
+import { signatureLifetimeMs } from './limits.ts';
 import { findStaticRole, getRootConfig } from './records.ts';
+
+/** The number of access keys that IAM allows for one user. */
+const keysPerUserMax = 2;
+/** How often a new key is tried, and at which interval. IAM takes about ten seconds to accept one. */
+const keyVerification = { attemptsMax: 20, intervalMs: 1_000 } as const;
 
 const route = createRouteFactory<AwssecretsFact>();
 

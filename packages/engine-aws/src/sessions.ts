@@ -8,11 +8,14 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { withAwsErrors } from './aws-errors.ts';
 import { openIam, openSts, parseAccessKey } from './clients.ts';
 import { type AwssecretsFact, type LeasedCredential, leasedCredentialCodec, type Role } from './facts.generated.ts';
-import { arnLengthMax, federationToken, policyDocumentLengthMax, sessionSeconds, usernameLengthMax } from './limits.ts';
+import { arnLengthMax, federationToken, policyDocumentLengthMax, usernameLengthMax } from './limits.ts';
 import { nameField } from './names.ts';
 import { findRole, getRootConfig } from './records.ts';
 import { generateName, normalizeName } from './usernames.ts';
 import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
+
+/** Lifetimes of a session that STS accepts, and its default. */
+const sessionSeconds = { min: 900, default: 3_600, max: 43_200 } as const;
 
 export const credentialFields = {
   name: nameField,

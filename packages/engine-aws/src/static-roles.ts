@@ -9,10 +9,13 @@ import { ignoreMissing, withAwsErrors } from './aws-errors.ts';
 import { openIam, parseToken } from './clients.ts';
 import { type AwssecretsFact, type StaticRole, userKeysCodec } from './facts.generated.ts';
 import { staticRolePrefix, staticUserPrefix } from './keys.ts';
-import { rotationPeriodSecondsMin, usernameLengthMax } from './limits.ts';
+import { usernameLengthMax } from './limits.ts';
 import { listNames, nameField } from './names.ts';
 import { findStaticRole, getNextRotationMs, getRootConfig, type WithKeys } from './records.ts';
 import { listKeys, replaceStaticKey, requireOtherUser, requireTakenOver, rotateKey } from './rotate-key.ts';
+
+/** Shortest period of a static role, as in Vault. */
+const rotationPeriodSecondsMin = 60;
 
 type Step = Decision<AwssecretsFact>;
 interface Named {

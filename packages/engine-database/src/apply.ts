@@ -23,9 +23,15 @@ import {
   orphanedAccountScanJobPrefix,
   leasedUserStorageKey,
 } from './keys.ts';
-import { accountMarkerFactVersion, orphanedAccountScanIntervalMs, rotationRetryDelayMs } from './limits.ts';
 import { findConnection } from './connections/find-connection.ts';
 import { findStaticRole } from './roles/find-role.ts';
+
+/** Delay before the leader resumes an unfinished rotation. Repeating a rotation is harmless. */
+export const rotationRetryDelayMs = 10_000;
+/** Interval between scans for accounts that this mount created but that have no lease. */
+const orphanedAccountScanIntervalMs = 10 * 60_000;
+/** The fact version from which a static role's write changes the markers of its accounts. */
+const accountMarkerFactVersion = 14;
 
 export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyContext): undefined {
   switch (fact.type) {

@@ -2,7 +2,13 @@ import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
-import { namesPerListResponseMax, connectionOrRoleNameLengthMax } from './limits.ts';
+import { connectionOrRoleNameLengthMax } from './limits.ts';
+
+/**
+ * Maximum names per list response. Longer lists fail with a pagination hint, because a truncated list would look
+ * complete.
+ */
+const namesPerListResponseMax = 100_000;
 
 const namePattern = /^\w(?:[\w.-]*\w)?$/;
 const text = textField({

@@ -15,9 +15,16 @@ import {
   secretVersionStorageKey,
   settingsKey,
 } from './keys.ts';
-import { copyLimits, secretPathLengthMax } from './limits.ts';
+import { secretPathLengthMax } from './limits.ts';
 import { isDeletedOrDestroyed, readMetadata } from './records.ts';
 import { pathField, requireFolderPath, requireSecretPath } from './secret-path.ts';
+
+/** Bounds one move or copy, for which every later write in the log waits. */
+const copyLimits: { readonly secrets: number; readonly versions: number; readonly bytes: number } = {
+  secrets: 256,
+  versions: 4_096,
+  bytes: 8 * 1024 * 1024,
+};
 
 export const copyFields = {
   path: pathField,

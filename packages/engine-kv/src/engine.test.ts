@@ -3,7 +3,8 @@ import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { kv } from './engine.ts';
 import { retainedVersionsDefault } from '@lockstep/contract/kv-limits';
-import { secretPathLengthMax, secretBytesMax, retainedVersionsMax } from './limits.ts';
+import { secretPathLengthMax, retainedVersionsMax } from './limits.ts';
+import { secretBytesMax } from './secret-json.ts';
 
 const mount = () => tryEngine(kv, { random: randomBytes });
 const put = (engine: ReturnType<typeof mount>, value: unknown, options = {}) =>

@@ -3,10 +3,13 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { integerField, isObject, objectField, textField, withExactNumbers } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Author, ImportedVersion, KvFact } from './facts.generated.ts';
-import { authorFieldLengthMax, retainedVersionsMax } from './limits.ts';
+import { retainedVersionsMax } from './limits.ts';
 import { readMetadata } from './records.ts';
 import { encodeSecret } from './secret-json.ts';
 import { pathField, requireSecretPath } from './secret-path.ts';
+
+/** Maximum length of each field of an imported author. It equals the limit of a token's display name. */
+const authorFieldLengthMax = 128;
 
 const timeLengthMax = 40;
 

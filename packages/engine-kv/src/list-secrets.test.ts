@@ -7,14 +7,13 @@ import type { KeyRange } from '@lockstep/contract/state';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { kv } from './engine.ts';
 import { metadataKey } from './keys.ts';
+import { listReadBatchSize, secretPathLengthMax } from './limits.ts';
 import {
-  detailedListKeysMax,
   listKeysMax,
-  listReadBatchSize,
-  listReadBatchSizeMax,
-  secretPathLengthMax,
   recursiveListResponseBytesMax,
-} from './limits.ts';
+  listReadBatchSizeMax,
+  detailedListKeysMax,
+} from './list-secrets.ts';
 import { unversionedKv } from './unversioned-engine.ts';
 
 function mountWith(paths: readonly string[], engine: Engine = kv): EngineHarness {

@@ -5,17 +5,19 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { createPageLimitField } from '@lockstep/contract/list-page';
 import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 import { metadataPrefix } from './keys.ts';
-import {
-  detailedListKeysMax,
-  listKeysMax,
-  listReadBatchSize,
-  listReadBatchSizeMax,
-  secretPathLengthMax,
-  recursiveListResponseBytesMax,
-} from './limits.ts';
+import { listReadBatchSize, secretPathLengthMax } from './limits.ts';
 import { readMetadata, readSecretSettings } from './records.ts';
 import { formatSecretMetadata, createNotFoundError } from './replies.ts';
 import { pathField, requireFolderPath } from './secret-path.ts';
+
+/** Maximum keys in a list response. Longer lists must be paginated, because a truncated list would look complete. */
+export const listKeysMax = 20_000;
+/** Maximum total size of the names in a scan response, so that it fits in one gRPC message. */
+export const recursiveListResponseBytesMax: number = 3 * 1024 * 1024;
+/** Number of storage keys per range read in a large folder without subfolders. Other requests run between reads. */
+export const listReadBatchSizeMax = 1_000;
+/** Maximum keys in a detailed list response. Each has up to several kilobytes of metadata. */
+export const detailedListKeysMax = 2_000;
 
 export const listSecretsFields = {
   path: pathField,

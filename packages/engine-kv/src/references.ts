@@ -15,8 +15,12 @@ import {
 import type { JsonObject } from '@lockstep/contract/json';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { hasDataCapability } from './data-capability.ts';
-import { referencesBytesMax, referringFieldsMax } from './limits.ts';
 import { isDeletedOrDestroyed, readMetadata, readReferences } from './records.ts';
+
+/** Maximum JSON size of one version's references. They fit in one transaction together with its data. */
+const referencesBytesMax = 256 * 1024;
+/** Maximum number of fields that refer to others. A patch expands them all without yielding. */
+const referringFieldsMax = 4_096;
 
 /** The first fact version with `SecretWritten.references`. */
 const referencesFactVersion = 15;

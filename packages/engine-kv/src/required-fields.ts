@@ -7,9 +7,11 @@ import type { Objection, SecretConsumers } from '@lockstep/contract/secret-consu
 import type { ReadableState } from '@lockstep/contract/state';
 import type { FieldLoss, SecretVersion } from './facts.generated.ts';
 import { secretVersionStorageKey } from './keys.ts';
-import { lostFieldsMax } from './limits.ts';
 import { isDeletedOrDestroyed, readMetadata, readSecretSettings } from './records.ts';
 import { decodeSecret, encodeSecret } from './secret-json.ts';
+
+/** Maximum number of lost fields that a secret remembers, and that a message names. */
+const lostFieldsMax = 32;
 
 interface Write {
   readonly path: string;

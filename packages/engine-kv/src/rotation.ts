@@ -4,8 +4,12 @@ import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import type { SecretMetadata, SecretSettings, SecretVersion, ValueOrigin } from './facts.generated.ts';
 import { secretVersionStorageKey } from './keys.ts';
 import { rotationIndexKey } from '@lockstep/contract/rotation-index';
-import { versionsComparedPerWriteMax } from './limits.ts';
 import { readMetadata, readSecretSettings } from './records.ts';
+
+/**
+ * Number of recent versions with which a write is compared if the secret has a rotation setting. Apply reads each one.
+ */
+const versionsComparedPerWriteMax = 10;
 
 /**
  * Returns when a secret needs a new value, in milliseconds since the Unix epoch, or undefined if it never does. A

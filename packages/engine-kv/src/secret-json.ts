@@ -1,6 +1,20 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { isJsonObject, type Json, type JsonObject, isRawNumber, parseExactJson } from '@lockstep/contract/json';
-import { secretBytesMax, secretDepthMax, secretKeyBytesMax, secretKeysMax, jsonValuesPerSecretMax } from './limits.ts';
+import { secretDepthMax } from './limits.ts';
+
+/** Maximum JSON size of one version, as in OpenBao. It fits in one transaction together with its metadata. */
+export const secretBytesMax: number = 1 * 1024 * 1024;
+/**
+ * Maximum number of keys in one version, at all levels. Enough for a configuration file, and parses in milliseconds.
+ */
+export const secretKeysMax = 10_000;
+/**
+ * Maximum number of JSON values in a secret, the same as in a request body. Patches can grow a secret, so this limit
+ * bounds the cost of reading it.
+ */
+const jsonValuesPerSecretMax = 32_768;
+/** Maximum size of one key in secret data. */
+export const secretKeyBytesMax = 512;
 
 /**
  * Encodes a secret as UTF-8 JSON with sorted keys, so that equal secrets have equal bytes. All keys are preserved,

@@ -2,11 +2,17 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact, MetadataPair, MetadataWritten } from './facts.generated.ts';
-import { customMetadataKeyBytesMax, customMetadataKeysMax, customMetadataValueBytesMax } from './limits.ts';
 import { hasSecret, readMetadata, readSecretSettings } from './records.ts';
 import { formatSecretMetadata, createNotFoundError } from './replies.ts';
 import { requireSecretPath } from './secret-path.ts';
 import type { SettingsRequest } from './settings.ts';
+
+/** Maximum number of custom metadata entries, as in OpenBao. */
+export const customMetadataKeysMax = 64;
+/** Maximum size of a custom metadata key, as in OpenBao. */
+export const customMetadataKeyBytesMax = 128;
+/** Maximum size of a custom metadata value, as in OpenBao. */
+export const customMetadataValueBytesMax = 512;
 
 export function readSecretMetadata(call: Call, request: { readonly path: string }): Decision<KvFact> {
   const path = requireSecretPath(request.path);

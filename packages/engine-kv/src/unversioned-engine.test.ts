@@ -2,7 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { kv } from './engine.ts';
-import { secretPathLengthMax, secretBytesMax } from './limits.ts';
+import { secretPathLengthMax } from './limits.ts';
+import { secretBytesMax } from './secret-json.ts';
 import { unversionedKv } from './unversioned-engine.ts';
 
 const mount = (): EngineHarness => tryEngine(unversionedKv, { random: randomBytes });

@@ -5,16 +5,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { kv } from './engine.ts';
-import {
-  customMetadataKeyBytesMax,
-  customMetadataKeysMax,
-  customMetadataValueBytesMax,
-  secretPathLengthMax,
-  secretBytesMax,
-  secretDepthMax,
-  secretKeyBytesMax,
-  secretKeysMax,
-} from './limits.ts';
+import { secretPathLengthMax, secretDepthMax } from './limits.ts';
+import { secretBytesMax, secretKeysMax, secretKeyBytesMax } from './secret-json.ts';
+import { customMetadataKeysMax, customMetadataKeyBytesMax, customMetadataValueBytesMax } from './secret-metadata.ts';
 
 type Body = { readonly [name: string]: unknown };
 const engine = (): EngineHarness => tryEngine(kv, { random: randomBytes, mountPath: 'secret/' });

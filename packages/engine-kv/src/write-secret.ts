@@ -13,13 +13,15 @@ import { requireSecretPath } from './secret-path.ts';
 import type { ImpliedRequest } from '@lockstep/contract/implied-request';
 import { secretVersionStorageKey } from './keys.ts';
 import { retainedVersionsDefault } from '@lockstep/contract/kv-limits';
-import { prunedVersionsPerCheapWriteMax } from './limits.ts';
 import { countRetainedVersions } from './retained-versions.ts';
 import { hasRotation } from './rotation.ts';
 import { dependOnMoves } from './lineage.ts';
 import { checkRequiredFields, type FieldCheck } from './required-fields.ts';
 import { hasDataCapability } from './data-capability.ts';
 import { encodeReferences, type NewVersion, resolvePatch, resolveWrite } from './references.ts';
+
+/** Maximum number of versions that a write may prune without a dry run. Apply loads the data of each. */
+const prunedVersionsPerCheapWriteMax = 10;
 
 type WriteDecision = Decision<KvFact> | Promise<Decision<KvFact>>;
 

@@ -1,6 +1,6 @@
 // A PKI mount whose cluster time was ahead, and is set back.
 import type { EngineHarness } from '@lockstep/contract/try-engine';
-import { expiredCasMax } from '@lockstep/x509/limits';
+import { expiredCasMax } from '@lockstep/x509/ca-time';
 import { expect, test } from 'vitest';
 import { expiryScanStorageKey, rotationStorageKey } from './keys.ts';
 import { getStringField } from './pki-mount.fixture.ts';

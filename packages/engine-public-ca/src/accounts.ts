@@ -11,10 +11,14 @@ import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untruste
 import { isHttpsUrl } from './acme/responses.ts';
 import { type Account, accountCodec, type PubliccaFact } from './facts.generated.ts';
 import { accountPrefix, rolePrefix } from './keys.ts';
-import { duplicateLimitDefault, duplicateLimitMax, urlLengthMax } from './limits.ts';
+import { urlLengthMax } from './limits.ts';
 import { createNameField, listNames } from './names.ts';
 import { defaultKeyType, generatePrivateKey } from './private-keys.ts';
 import { findAccount, findRole } from './records.ts';
+
+/** Let's Encrypt's limit on the certificates for one set of names in a week. */
+const duplicateLimitDefault = 5;
+const duplicateLimitMax = 100;
 
 const named = { name: createNameField('account') };
 

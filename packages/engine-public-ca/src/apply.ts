@@ -38,7 +38,7 @@ import {
   versionListPrefix,
   zonePrefix,
 } from './keys.ts';
-import { historyPeriodMs, secondRemovalDelayMs, versionsMax } from './limits.ts';
+import { historyPeriodMs } from './limits.ts';
 import {
   findCertificate,
   findIssued,
@@ -48,6 +48,11 @@ import {
   readRevocationList,
   readVersionList,
 } from './records.ts';
+
+/** Versions that are kept for rollouts and for revocation. Regular renewals leave at most three unexpired ones. */
+const versionsMax = 8;
+/** A TXT value is removed again after this time, by which any step that was still adding it has ended. */
+const secondRemovalDelayMs = 2 * 60_000;
 
 /** Applies a fact to the state. Must be deterministic: no clock, randomness or I/O. */
 export function apply(state: WritableState, fact: PubliccaFact, { timeMs }: FactApplyContext): undefined {

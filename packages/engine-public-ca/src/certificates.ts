@@ -6,7 +6,7 @@ import { type FieldValues, listField, refuseNulls, textField } from '@lockstep/c
 import { listPageFields } from '@lockstep/contract/list-page';
 import { type Certificate, certificateCodec, type PubliccaFact } from './facts.generated.ts';
 import { certificatePrefix, getRoleName } from './keys.ts';
-import { certificatesPerRoleMax, namesPerCertificateMax, replacementWaitMsMax, revocationsMax } from './limits.ts';
+import { namesPerCertificateMax } from './limits.ts';
 import { certificateNameField, hasSameNames, listNames, withHostNames } from './names.ts';
 import { getHistoryId } from './orders/order-history.ts';
 import { defaultKeyType, keyTypes } from './private-keys.ts';
@@ -20,6 +20,13 @@ import {
 } from './records.ts';
 import { findNameProblem } from './roles.ts';
 import { formatTime, readOverdue, readStatus } from './status.ts';
+
+/** A change of a role wakes all of its certificates in one transaction. */
+const certificatesPerRoleMax = 200;
+/** Outstanding revocations of one certificate at which `rotate` is refused. They share a record. */
+const revocationsMax = 16;
+/** How long `rotate` lets an order run before it revokes. An order without obstacles takes a minute or two. */
+const replacementWaitMsMax = 5 * 60_000;
 
 const named = { name: certificateNameField };
 

@@ -5,9 +5,11 @@ import { AcmeClient } from './acme/client.ts';
 import { AcmeError } from './acme/responses.ts';
 import { removeTxtValue } from './dns/provider.ts';
 import type { IssuedCertificate, PubliccaFact } from './facts.generated.ts';
-import { txtRemovalMsMax } from './limits.ts';
 import { findAccount, findTxtRecord, findZone, readRevocationList } from './records.ts';
 import { toDnsProvider } from './zones.ts';
+
+/** Time after which a failing removal of a TXT value is given up. The records would otherwise accumulate for ever. */
+const txtRemovalMsMax = 7 * 24 * 60 * 60_000;
 
 /** The CRL reason code (RFC 5280, section 5.3.1). */
 const keyCompromise = 1;

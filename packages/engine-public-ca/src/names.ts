@@ -7,7 +7,10 @@ import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { parseHostOrEmail } from '@lockstep/x509/hostnames';
 import { normalizeDnsName } from '@lockstep/contract/dns-name';
 import { parseDnsServer } from './dns/names.ts';
-import { listedMax, nameLengthMax } from './limits.ts';
+import { nameLengthMax } from './limits.ts';
+
+/** Maximum names in a list response without a limit. */
+const listedMax = 10_000;
 
 const segment = `[a-z0-9][a-z0-9._-]{0,${nameLengthMax - 1}}`;
 const segmentRule = `at most ${nameLengthMax} lower-case letters, digits, ".", "_" and "-"`;

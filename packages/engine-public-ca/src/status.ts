@@ -4,8 +4,10 @@ import type { Call, Reply } from '@lockstep/contract/engine';
 import { withRotationDelay } from '@lockstep/contract/scheduled-job';
 import type { Certificate, Version } from './facts.generated.ts';
 import { certificatePrefix, overdueCountKey, overduePrefix, revocationPrefix } from './keys.ts';
-import { overdueListedMax } from './limits.ts';
 import { findCertificate, getDueMs, readRevocationList, readVersionList } from './records.ts';
+
+/** Maximum certificates that `overdue` describes. */
+const overdueListedMax = 100;
 
 export function readStatus(call: Call, certificate: Certificate): Reply {
   const { name } = certificate;

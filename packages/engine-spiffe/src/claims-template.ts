@@ -3,13 +3,15 @@ import { resolveClaimPlaceholder } from '@lockstep/contract/claim-placeholder';
 import { fieldError } from '@lockstep/contract/errors';
 import { type JsonObject, tryParseJsonObject } from '@lockstep/contract/json';
 import { spiffeScheme } from '@lockstep/spiffe/spiffe-id';
-import { claimsLengthMax } from './limits.ts';
 import {
   isWorkloadPlaceholder,
   requirePlaceholderValue,
   replacePlaceholders,
   type TemplateValues,
 } from './placeholders.ts';
+
+/** Maximum length of a JWT's claims. Placeholders for groups and metadata can expand to megabytes. */
+const claimsLengthMax = 16 * 1024;
 
 export interface ClaimsTemplate {
   /** A JSON object, except that a value may be a placeholder without quotes. */

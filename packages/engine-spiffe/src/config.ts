@@ -12,12 +12,17 @@ import { trustDomainField } from '@lockstep/spiffe/spiffe-id';
 import { requireCaLifetimeWithinQuota } from '@lockstep/contract/scheduled-job';
 import type { Config, SpiffeFact } from './facts.generated.ts';
 import { jwtKeySpecs } from './issuer.ts';
-import { keyLifetimeSecondsMax, keyLifetimeSecondsMin, parentCheckSecondsMax, retiredIssuersMax } from './limits.ts';
+import { keyLifetimeSecondsMin, parentCheckSecondsMax } from './limits.ts';
 import { createIssuer } from './parent.ts';
 import { findConfig, requireIssuers } from './records.ts';
 import { getUncoveredRoleWarnings } from './roles.ts';
 import { buildIssuersFact, plan } from './rotation.ts';
 import { withBundleEvent } from './trust-bundle.ts';
+
+/** Maximum `key_lifetime`, ten years. */
+const keyLifetimeSecondsMax = 10 * 366 * 86_400;
+/** Number of retired issuers at which changes of the key settings are refused. Rotation alone leaves at most one. */
+const retiredIssuersMax = 8;
 
 const defaults = { keyLifetimeSeconds: 86_400, refreshHintSeconds: 3_600, jwtAlgorithm: 'RS256' };
 

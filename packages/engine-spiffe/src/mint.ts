@@ -33,7 +33,7 @@ import { getIssuerUrl } from './issuer-url.ts';
 import type { Config, SpiffeFact } from './facts.generated.ts';
 import { roundDownToSecond, signJwtSvid, signX509Svid } from './issuer.ts';
 import { rolePrefix } from './keys.ts';
-import { audiencesMax, backdateMs, batchSizeMax, oidcSubjectLengthMax } from './limits.ts';
+import { backdateMs } from './limits.ts';
 import { requirePermittedDnsNames } from './parent.ts';
 import { type Issuers, requireConfig, requireIssuers } from './records.ts';
 import { isMisdatedIssuer } from './retention.ts';
@@ -41,6 +41,13 @@ import { findRole, roleNameFields } from './roles.ts';
 import { formatRootsPem, getSequence, loadJwtKey } from './trust-bundle.ts';
 import { type ParsedRole, parseWorkload, renderDnsNames, renderSpiffeId } from './workload-names.ts';
 import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
+
+/** Maximum number of X.509-SVIDs in one request. The audit line must have room for the ID and serial of each. */
+const batchSizeMax = 100;
+/** Maximum number of audiences of a JWT-SVID. */
+const audiencesMax = 16;
+/** Maximum length of the `sub` claim in OpenID Connect (Core 1.0 §2). */
+const oidcSubjectLengthMax = 255;
 
 const commonFields = {
   ...roleNameFields,

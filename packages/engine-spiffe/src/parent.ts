@@ -25,9 +25,15 @@ import { encodePem } from '@lockstep/contract/pem';
 import { generateSerial } from '@lockstep/x509/serials';
 import type { Config, Issuer } from './facts.generated.ts';
 import { generateIssuer, getIssuerTtlSeconds, roundDownToSecond, signX509Svid, writeIssuerCsr } from './issuer.ts';
-import { parentCertificateLengthMax, parentRootsMax } from './limits.ts';
 import { type IssuerSlots, listIssuers } from './records.ts';
 import { isMisdatedIssuer } from './retention.ts';
+
+/**
+ * Maximum number of the parent's roots. With the JWT keys, they must fit into a bundle that Lockstep itself accepts.
+ */
+const parentRootsMax = 32;
+/** Maximum length of one of the parent's certificates in base64. */
+const parentCertificateLengthMax = 96 * 1024;
 
 /** An issuer that has not been recorded yet. */
 export interface NewIssuer {

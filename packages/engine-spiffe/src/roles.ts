@@ -17,18 +17,22 @@ import { computeLeafTtlSecondsMax } from '@lockstep/x509/rotation-schedule';
 import { type Config, type Role, roleCodec, type SpiffeFact } from './facts.generated.ts';
 import { getIssuerTtlSeconds } from './issuer.ts';
 import { roleKey, rolePrefix } from './keys.ts';
-import {
-  allowedWorkloadsMax,
-  dnsNamesMax,
-  listedMax,
-  roleNameLengthMax,
-  rolesPerWarningMax,
-  templateLengthMax,
-} from './limits.ts';
+import { listedMax } from './limits.ts';
 import { createListRoute } from './list-route.ts';
 import { listPlaceholders } from './placeholders.ts';
 import { requireConfig } from './records.ts';
 import { type ParsedRole, parseRole, validateRoleNames } from './workload-names.ts';
+
+/** Maximum length of a role's name, which is part of its storage key. */
+const roleNameLengthMax = 128;
+/** Maximum number of role names in a warning. */
+const rolesPerWarningMax = 10;
+/** Maximum length of a template. With its values, a JWT must still fit into an HTTP header. */
+const templateLengthMax = 8_192;
+/** Maximum number of DNS names in a role. */
+const dnsNamesMax = 32;
+/** Maximum number of patterns in `allowed_workloads`. Each request of a batch is matched against all of them. */
+const allowedWorkloadsMax = 256;
 
 const defaultTtlSeconds = 300;
 

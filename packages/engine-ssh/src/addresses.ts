@@ -1,8 +1,10 @@
 import { isIP } from 'node:net';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
-import { roleCidrBlocksMax } from './limits.ts';
 import { splitCommaList } from './comma-list.ts';
+
+/** Maximum CIDR blocks in one list of a role. */
+const roleCidrBlocksMax = 1_000;
 
 /** Parses a comma-separated list of CIDR blocks. Returns undefined if the list is empty. */
 export function parseCidrList(text: string, field: string): readonly string[] | undefined {

@@ -1,9 +1,11 @@
 // Encodes and signs OpenSSH certificates (PROTOCOL.certkeys).
 import { type KeyObject, sign } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
-import { rsaBitsForShortTaskMax } from './limits.ts';
 import { toSshPublicKey, type SshPublicKey } from './public-key.ts';
 import { encodeMpint, encodeSshString, encodeUint32, encodeUint64 } from './ssh-wire.ts';
+
+/** Largest RSA key that signs in the worker pool for short tasks. Larger keys take tens of milliseconds. */
+const rsaBitsForShortTaskMax = 4_096;
 
 export interface SshCertificateFields {
   readonly serial: bigint;

@@ -5,7 +5,8 @@ import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { buildSlowDsaPrivateKey } from '@lockstep/x509/hostile-keys.fixture';
 import { expect, it, test } from 'vitest';
 import { ssh } from './engine.ts';
-import { issuersPerMountMax, certificateOptionsMax, principalsPerCertificateMax } from './limits.ts';
+import { issuersPerMountMax } from './issuers.ts';
+import { principalsPerCertificateMax, certificateOptionsMax } from './sign-key.ts';
 
 type Body = { readonly [name: string]: unknown };
 const ed25519 = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIMbp2KYxhKy7vcGEsFzukco7hIFy2cjHcfr6316Yyy0E ada@example.com';

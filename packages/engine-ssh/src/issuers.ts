@@ -10,16 +10,15 @@ import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-ke
 import { generateUuid } from '@lockstep/contract/uuid';
 import { secretField } from '@lockstep/contract/secret-fields';
 import type { Issuer, SshFact } from './facts.generated.ts';
-import {
-  issuersPerMountMax,
-  roleOrIssuerNameLengthMax,
-  privateKeyLengthMax,
-  publicKeyLengthMax,
-  rsaBitsMin,
-} from './limits.ts';
+import { roleOrIssuerNameLengthMax, publicKeyLengthMax, rsaBitsMin } from './limits.ts';
 import { parsePrivateKey } from './private-key.ts';
 import { parsePublicKey, toSshPublicKey, formatPublicKey } from './public-key.ts';
 import { type Issuers, readIssuers } from './records.ts';
+
+/** Maximum issuers per mount. The limit is low because every signing request reads the whole issuer list. */
+export const issuersPerMountMax = 32;
+/** Maximum length of an imported private key, in characters. */
+const privateKeyLengthMax = 32 * 1024;
 
 export type AddIssuerRequest = FieldValues<typeof addIssuerFields>;
 export const addIssuerFields = {

@@ -12,12 +12,7 @@ import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import { type SshCertificateFields, signCertificate, type CaSigner } from './certificate.ts';
 import type { Issuer, Role, SshFact } from './facts.generated.ts';
 import { generateSshKeyPair, requireIssuer } from './issuers.ts';
-import {
-  commaSeparatedListLengthMax,
-  certificateOptionsMax,
-  principalsPerCertificateMax,
-  publicKeyLengthMax,
-} from './limits.ts';
+import { commaSeparatedListLengthMax, publicKeyLengthMax } from './limits.ts';
 import { splitCommaList } from './comma-list.ts';
 import { formatPrivateKey } from './private-key.ts';
 import { parsePublicKey, toSshPublicKey, type SshPublicKey } from './public-key.ts';
@@ -25,6 +20,11 @@ import { readRole } from './records.ts';
 import { resolveRoleForCaller } from './templates.ts';
 import { roleNameField, fromNameValuePairs } from './write-role.ts';
 import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
+
+/** Maximum principals per certificate. Matches OpenSSH's limit. */
+export const principalsPerCertificateMax = 256;
+/** Maximum critical options or extensions per certificate. */
+export const certificateOptionsMax = 64;
 
 type StringMap = { readonly [name: string]: string };
 

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { describe, expect, it } from 'vitest';
 import { systemEngine } from './system-engine.fixture.ts';
-import { autopilotMinQuorumUpperBound } from './limits.ts';
+import { autopilotMinQuorumUpperBound } from './autopilot-routes.ts';
 
 const path = 'storage/raft/autopilot/configuration';
 const system = (): EngineHarness => tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/' });

@@ -5,12 +5,23 @@ import { formatGoDuration } from '@lockstep/contract/duration';
 import type { JsonObject } from '@lockstep/contract/json';
 import { readAutopilotSettings } from './cluster-state.ts';
 import type { AutopilotSettings, SystemFact } from './facts.generated.ts';
-import {
-  lastContactThresholdSecondsMin,
-  deadServerThresholdSecondsMin,
-  autopilotMinQuorumUpperBound,
-  autopilotMinQuorumLowerBound,
-} from './limits.ts';
+
+/**
+ * Minimum `last_contact_threshold` for autopilot. Members report once a second, so a lower threshold would mark all of
+ * them unhealthy.
+ */
+const lastContactThresholdSecondsMin = 1;
+/**
+ * Minimum `dead_server_last_contact_threshold`, as in Vault. It is long enough that autopilot does not remove a member
+ * that is only restarting.
+ */
+const deadServerThresholdSecondsMin = 60;
+/**
+ * Lowest `min_quorum` allowed when dead server cleanup is enabled, as in Vault. Three voters can tolerate one failure.
+ */
+const autopilotMinQuorumLowerBound = 3;
+/** Upper bound of autopilot's `min_quorum` setting, equal to the maximum number of cluster members. */
+export const autopilotMinQuorumUpperBound = 256;
 
 const route = createRouteFactory<SystemFact>();
 

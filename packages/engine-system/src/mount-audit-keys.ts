@@ -3,7 +3,11 @@ import { listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { isSecretField, type SecretDeclarations } from '@lockstep/contract/secret-fields';
 import type { MountAuditSettings } from './facts.ts';
-import { auditNonHmacKeyLengthMax, auditNonHmacKeysMax } from './limits.ts';
+
+/** Maximum number of request or response fields that a mount excludes from hashing. Keeps the mount table small. */
+const auditNonHmacKeysMax = 64;
+/** Maximum length of a field name in `audit_non_hmac_request_keys` or `audit_non_hmac_response_keys`. */
+const auditNonHmacKeyLengthMax = 64;
 
 export const auditNonHmacKeysField = listField({
   description: 'Fields that the audit log records without hashing; fields that hold secrets are rejected',

@@ -4,9 +4,14 @@ import { listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { StoredLockoutSettings, CompatibilityOnlyMountSettings } from './facts.ts';
 import type { MountRecord } from './facts.generated.ts';
-import { systemLeaseTtlSeconds, mountHeaderLengthMax, mountHeadersMax } from './limits.ts';
+import { systemLeaseTtlSeconds } from './limits.ts';
 import { parseLockoutConfig } from './mount-lockout.ts';
 import { findMountableEngine, type MountableEngine } from './mountable-engine.ts';
+
+/** Maximum number of request or response headers configured on a mount. Keeps the mount table small. */
+const mountHeadersMax = 16;
+/** Maximum length of a name in a mount's header lists. */
+const mountHeaderLengthMax = 64;
 
 export interface MountConfig {
   readonly defaultLeaseTtlSeconds: number | undefined;

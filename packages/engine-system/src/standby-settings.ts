@@ -7,7 +7,11 @@ import { durationField, textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { clusterAddressSetCodec, standbyWaivedCodec, type SystemFact } from './facts.generated.ts';
 import { clusterAddressKey, standbyWaiverKey } from './keys.ts';
-import { clusterAddressLengthMax, standbyWaiverSecondsMax } from './limits.ts';
+
+/** Maximum length of the cluster's address: a scheme, a DNS name and a port. */
+const clusterAddressLengthMax = 300;
+/** Maximum duration of a waiver, so that a forgotten one ends. */
+const standbyWaiverSecondsMax = 7 * 24 * 3600;
 
 const route = createRouteFactory<SystemFact>();
 

@@ -2,9 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, it } from 'vitest';
 import { applySystemFact } from './apply.ts';
-import { versionHistoryEntriesMax } from './limits.ts';
 import { systemEngine } from './system-engine.fixture.ts';
-import { buildVersionHistoryFact } from './version-history.ts';
+import { buildVersionHistoryFact, versionHistoryEntriesMax } from './version-history.ts';
 
 it('records when each version first became leader, and its predecessor', async () => {
   const tried = tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/' });

@@ -3,7 +3,9 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { type LeaderVersion, leaderVersionsCodec, type SystemFact, systemFacts } from './facts.generated.ts';
 import { versionHistoryKey } from './keys.ts';
-import { versionHistoryEntriesMax } from './limits.ts';
+
+/** Maximum entries in `sys/version-history`. The oldest are dropped. */
+export const versionHistoryEntriesMax = 200;
 
 /** Returns the version history, oldest first. */
 function readVersions(state: Pick<ReadableState, 'get'>): readonly LeaderVersion[] {

@@ -8,8 +8,12 @@ import { computeTotpCode, findTimeStep, getValidFromMs } from '@lockstep/otp/tot
 import { requireSameAcrossStep } from '@lockstep/contract/clock-step';
 import type { TotpFact, TotpKey } from './facts.generated.ts';
 import { totpRecordStorageKey } from './keys.ts';
-import { failedAttemptsBeforeLockout, initialLockoutMs } from './limits.ts';
 import { readFailedAttempts, readTotpKey, readUsedTimeSteps } from './records.ts';
+
+/** Number of consecutive wrong codes that locks a key, as in Vault's login MFA. */
+const failedAttemptsBeforeLockout = 5;
+/** Duration of the first lockout after too many wrong codes. Each further wrong code doubles it. */
+const initialLockoutMs = 30_000;
 
 function requireKey(call: Call, name: string): TotpKey {
   const key = readTotpKey(call.state, name);

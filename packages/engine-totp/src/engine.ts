@@ -9,9 +9,11 @@ import { applyTotpFact } from './apply.ts';
 import { checkCode, generateCurrentCode } from './codes.ts';
 import { type TotpFact, totpFacts } from './facts.generated.ts';
 import { totpRecordPrefix } from './keys.ts';
-import { keysPerListResponseMax } from './limits.ts';
 import { readTotpKey } from './records.ts';
 import { keyFields, nameField, writeKey } from './write-key.ts';
+
+/** Maximum keys in a list response. Longer lists must be paginated, because a truncated list would look complete. */
+const keysPerListResponseMax = 20_000;
 
 const route = createRouteFactory<TotpFact>();
 const name = { name: nameField };

@@ -4,16 +4,13 @@ import { booleanField, durationField, integerField, textField, type FieldValues 
 import { secretField } from '@lockstep/contract/secret-fields';
 import { renderQrCodePng } from '@lockstep/otp/barcode';
 import { decodeBase32 } from '@lockstep/otp/base32';
-import {
-  barcodePixelsMax,
-  totpSecretBytesMax,
-  totpNameLengthMax,
-  totpPeriodSecondsMax,
-  otpauthUrlLengthMax,
-} from '@lockstep/otp/limits';
+import { barcodePixelsMax, totpSecretBytesMax, totpNameLengthMax, totpPeriodSecondsMax } from '@lockstep/otp/limits';
 import { buildOtpauthUrl } from '@lockstep/otp/totp';
 import type { TotpFact, TotpKey } from './facts.generated.ts';
 import { readTotpKey, readUsedTimeSteps } from './records.ts';
+
+/** Maximum length of an `otpauth://` URL. */
+const otpauthUrlLengthMax = 2_048;
 
 export type WriteTotpKeyRequest = FieldValues<typeof keyFields>;
 export const nameField = textField({

@@ -14,11 +14,17 @@ import { type KeyMaterial, parsePrivateKeyMaterial, requireMatchingKeyType } fro
 import { mapWithDeadline } from './map-with-deadline.ts';
 import { validateAutoRotatePeriod } from './key-rules.ts';
 import { findKeyType, isKeyTypeUnknownToVault, type KeyType, findKeyTypeByNumber } from './key-types.ts';
-import { keyVersionsMax, keyVersionNumberInBackupMax } from './limits.ts';
+import { keyVersionsMax } from './limits.ts';
 import { buildMlDsaMaterial } from './ml-dsa.ts';
 import { formatPublicKey } from './read-key.ts';
 import { getOldestVersion } from './records.ts';
 import { loadEd25519Key, loadPrivateKey, getKeyType } from './usable-key.ts';
+
+/**
+ * Highest key version number accepted from a backup. A ciphertext's version prefix allows nine digits, so this leaves
+ * room for further rotations.
+ */
+const keyVersionNumberInBackupMax = 100_000_000;
 
 export interface KeyBackup {
   readonly name: string;

@@ -13,7 +13,9 @@ import {
 import type { JsonObject } from '@lockstep/contract/json';
 import { mapWithDeadline } from './map-with-deadline.ts';
 import { keyNameField } from './input-fields.ts';
-import { batchItemsMax } from './limits.ts';
+
+/** Maximum items per batch request. It bounds the size of the response, which contains a result for every item. */
+export const batchItemsMax = 10_000;
 
 type RawItem = { readonly [name: string]: unknown };
 export type Batch = readonly RawItem[];

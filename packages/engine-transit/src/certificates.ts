@@ -11,7 +11,6 @@ import { encodeCsrInfo } from '@lockstep/x509/write-csr';
 import type { TransitFact } from './facts.generated.ts';
 import { keyVersionField, keyNameField } from './input-fields.ts';
 import type { KeyType } from './key-types.ts';
-import { certificateChainPemLengthMax } from './limits.ts';
 import { runCryptoOperation } from './run-work.ts';
 import { x509SignatureScheme } from './signature-job.ts';
 import {
@@ -22,6 +21,9 @@ import {
   selectEncryptionVersion,
 } from './usable-key.ts';
 import { transitKey } from './inventory.ts';
+
+/** Maximum length of a PEM certificate chain. Reading a key returns the chain of every version. */
+const certificateChainPemLengthMax = 32 * 1024;
 
 const route = createRouteFactory<TransitFact>();
 const keyFields = { name: keyNameField, version: keyVersionField };

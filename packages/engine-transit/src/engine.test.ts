@@ -4,14 +4,9 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { describe, expect, it, test } from 'vitest';
 import { transit } from './engine.ts';
-import {
-  batchItemsMax,
-  hmacKeyBytesMax,
-  hmacKeyBytesMin,
-  keyVersionsMax,
-  keyNameLengthMax,
-  randomBytesMax,
-} from './limits.ts';
+import { hmacKeyBytesMax, hmacKeyBytesMin, keyVersionsMax, keyNameLengthMax } from './limits.ts';
+import { batchItemsMax } from './batches.ts';
+import { randomBytesMax } from './tools.ts';
 
 type Body = { readonly [name: string]: unknown };
 const base64 = (text: string): string => Buffer.from(text).toString('base64');

@@ -40,7 +40,6 @@ import {
 import { derivationContextField, keyNameField } from './input-fields.ts';
 import { rejectExternalKey } from './key-rules.ts';
 import { keySettingsPrefix, keySettingsStorageKey } from './keys.ts';
-import { keysPerListResponseMax } from './limits.ts';
 import { dataKeyFields, generateDataKey } from './generate-data-key.ts';
 import { hmacRequestFields, generateHmac } from './generate-hmac.ts';
 import { cacheConfigRoutes, settingsRoutes } from './mount-settings.ts';
@@ -51,6 +50,9 @@ import { generateRandomBytes, hashFields, hashInput, randomFields } from './tool
 import { verify, verifyFields } from './verify.ts';
 import { vaultFields } from './vault-fields.ts';
 import { keyMaterial, transitKey } from './inventory.ts';
+
+/** Maximum keys in a listing. Larger listings must be paginated, because a truncated list would look complete. */
+const keysPerListResponseMax = 20_000;
 
 const route = createRouteFactory<TransitFact>();
 

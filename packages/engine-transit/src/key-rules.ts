@@ -1,5 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { autoRotateSecondsMin } from './limits.ts';
+
+/** Minimum automatic rotation interval, as in Vault. */
+const autoRotateSecondsMin = 3_600;
 
 export function validateAutoRotatePeriod(seconds: number): number {
   if (seconds !== 0 && seconds < autoRotateSecondsMin)

@@ -1,6 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { yieldToEventLoop } from '@lockstep/contract/work-budget';
-import { batchTimeoutMs, eventLoopBlockingMicrosecondsMax } from './limits.ts';
+import { eventLoopBlockingMicrosecondsMax } from './limits.ts';
+
+/** Maximum processing time for a batch. Matches the usual client timeout. */
+const batchTimeoutMs = 60_000;
 
 /**
  * Maps items in order, periodically yielding to the event loop. Throws `deadline-exceeded` on abort or after

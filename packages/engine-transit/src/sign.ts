@@ -11,7 +11,6 @@ import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireHashAlgorithm } from './hashes.ts';
 import { derivationContextField, createBase64InputField, keyVersionField, keyNameField } from './input-fields.ts';
 import { isSlhDsa, type KeyType } from './key-types.ts';
-import { batchSignatureBytesMax, signingTimePerBatchMicrosecondsMax } from './limits.ts';
 import { derivePublicKey } from './read-key.ts';
 import { runCryptoOperation } from './run-work.ts';
 import type { SignatureJob } from './signature-job.ts';
@@ -25,6 +24,14 @@ import {
   selectEncryptionVersion,
 } from './usable-key.ts';
 import { formatVersionPrefixedValue } from './versioned-text.ts';
+
+/**
+ * Maximum estimated signing time for one SLH-DSA batch. It is a third of the request timeout, so that a busy node still
+ * finishes in time.
+ */
+const signingTimePerBatchMicrosecondsMax = 10_000_000;
+/** Maximum total size of post-quantum signatures in a batch. In base64 they fit gRPC's default 4 MiB message limit. */
+const batchSignatureBytesMax = 2048 * 1024;
 
 /** Signature parameters, shared by all items in a batch. */
 export type SignatureSchemeRequest = FieldValues<typeof signatureSchemeFields>;

@@ -8,7 +8,9 @@ import { secretField } from '@lockstep/contract/secret-fields';
 import { requireBase64 } from './base64.ts';
 import { requireHashAlgorithm } from './hashes.ts';
 import { createBase64InputField } from './input-fields.ts';
-import { randomBytesMax } from './limits.ts';
+
+/** Maximum random bytes per request, as in Vault. */
+export const randomBytesMax: number = 128 * 1024;
 
 export type HashRequest = FieldValues<typeof hashFields>;
 export const hashFields = {

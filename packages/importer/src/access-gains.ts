@@ -7,11 +7,13 @@ import { type Acl, buildAcl } from '@lockstep/policy/acl';
 import { compilePolicy } from '@lockstep/policy/compile';
 import { parsePathPattern } from '@lockstep/policy/rule';
 import { getStringArrayField } from '@lockstep/contract/json';
-import { namesPerFindingMax } from './limits.ts';
 import { loadPolicyFields } from './load-engines.ts';
 import { listNames, type MigrationContext } from './migration.ts';
 import { getStringField } from './migration-client.ts';
 import { readObjectState } from './records.ts';
+
+/** Maximum policies or paths that one finding names. */
+const namesPerFindingMax = 20;
 
 const acls = 'sys/policies/acl';
 

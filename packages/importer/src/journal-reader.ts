@@ -1,7 +1,12 @@
 import { setTimeout } from 'node:timers/promises';
 import { ImportError } from './import-error.ts';
-import { writeJournalPollIntervalMs } from './limits.ts';
 import { type MigrationClient, getStringField } from './migration-client.ts';
+
+/**
+ * Interval at which the importer polls the server's journal of forwarded writes. The journal retains 4,096 writes, so
+ * this supports 20,000 writes per second.
+ */
+const writeJournalPollIntervalMs = 200;
 
 /**
  * Reads the server's journal of writes that were forwarded to the source Vault, so that the importer can copy those

@@ -1,7 +1,9 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { secretListPageSize } from './limits.ts';
 import { type MigrationContext, listNames } from './migration.ts';
 import { ResponseError, type MigrationClient } from './migration-client.ts';
+
+/** Page size for listing secrets with their metadata. */
+const secretListPageSize = 500;
 
 /** A secret listed on the source Vault, with its metadata from each server if the list response included it. */
 export interface ListedKvSecret {

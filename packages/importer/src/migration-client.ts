@@ -5,7 +5,11 @@ import { sendHttpRequest, type HttpRequestResult, type HttpNodeConnectionPool } 
 import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { parseExactJson } from '@lockstep/contract/json';
 import { ImportError } from './import-error.ts';
-import { importResponseTimeoutMs, importRetryInitialBackoffMs, importRequestAttemptsMax } from './limits.ts';
+
+/** Maximum attempts per request, with exponential backoff, to outlast a leader change or a busy Vault. */
+const importRequestAttemptsMax = 6;
+const importRetryInitialBackoffMs = 200;
+const importResponseTimeoutMs = 60_000;
 
 export type HttpMethod = 'GET' | 'LIST' | 'POST' | 'DELETE';
 

@@ -6,12 +6,7 @@ import { findResourceChangedByWrite } from './changed-resources.ts';
 import { findPathsOnlyIn, getReportPath } from './compare-mount.ts';
 import { getForwardingPath } from './forward-mounts.ts';
 import { ForwardedWriteJournalReader } from './journal-reader.ts';
-import {
-  importCatchUpRoundsMax,
-  pathsCopiedWhileWritesPausedMax,
-  switchoverWritePauseSeconds,
-  waitForInFlightWritesMs,
-} from './limits.ts';
+import { switchoverWritePauseSeconds, waitForInFlightWritesMs } from './limits.ts';
 import { checkMountSupport, isAwaitingTakeOver, needsTakeOver } from './mount-support.ts';
 import { copyMount, ensureTargetMount, listSourceMounts, listTargetMounts } from './mounts.ts';
 import { openRawMountCopier, type RawMountCopier } from './raw/mount-copier.ts';
@@ -20,6 +15,16 @@ import { ImportReport } from './report.ts';
 import { compareEngineSettings, checkMountRestrictionsPreserved } from './restrictions.ts';
 import { advanceMountState, readMountState } from './records.ts';
 import { type MigrationClient, ResponseError } from './migration-client.ts';
+
+/**
+ * The importer recopies changed paths until at most this many remain. It then pauses client writes and copies the rest.
+ */
+const pathsCopiedWhileWritesPausedMax = 64;
+/**
+ * Maximum number of times the importer recopies paths that clients changed during the import. Applies separately before
+ * and after client writes are paused.
+ */
+const importCatchUpRoundsMax = 10;
 
 interface CopyContext {
   readonly migration: MigrationContext;

@@ -6,11 +6,8 @@ import { getForwardingPath } from './forward-mounts.ts';
 import { ImportError } from './import-error.ts';
 import {
   sourceReadFailureTimeoutMs,
-  sourceStopTimeoutMs,
-  sourceUnknownTimeoutMs,
   switchoverWritePauseSeconds,
   takeOverHoldRenewalMs,
-  takeOverPollIntervalMs,
   waitForInFlightWritesMs,
 } from './limits.ts';
 import type { MigrationContext, Mount } from './migration.ts';
@@ -26,6 +23,15 @@ import { readMountState } from './records.ts';
 import { ImportReport } from './report.ts';
 import { checkMountRestrictionsPreserved } from './restrictions.ts';
 import { type SourceState, watchSourceNodes } from './source-nodes.ts';
+
+/**
+ * Time that a take-over waits for the operator to stop the source Vault. Requests for its mounts are held meanwhile.
+ */
+const sourceStopTimeoutMs = 10 * 60_000;
+/** Time after which a take-over asks the operator about nodes of the source Vault that do not respond. */
+const sourceUnknownTimeoutMs = 5_000;
+/** Pause between two copies while a take-over waits. */
+const takeOverPollIntervalMs = 500;
 
 export interface TakeOverOptions {
   readonly isRecursive: boolean;

@@ -5,9 +5,12 @@ import type { JsonObject } from '@lockstep/client/client';
 import { decodeChunksLossily } from '@lockstep/client/text-decoding';
 import { tryParseJsonObject } from '@lockstep/contract/json';
 import { ImportError } from './import-error.ts';
-import { auditedApiPathsPerRequestMax, auditedApiPathsToCheckMax } from './limits.ts';
+import { auditedApiPathsPerRequestMax } from './limits.ts';
 import type { MigrationContext } from './migration.ts';
 import { getStringField } from './migration-client.ts';
+
+/** Maximum distinct paths checked from an audit file. Paths include role names, so there can be many. */
+const auditedApiPathsToCheckMax = 200_000;
 
 const operations: { readonly [audited: string]: string } = {
   create: 'write',

@@ -1,7 +1,5 @@
 /** Maximum length of a key name, issuer or account name. */
 export const totpNameLengthMax = 128;
-/** Maximum length of an `otpauth://` URL. */
-export const otpauthUrlLengthMax = 2_048;
 /** Maximum size of a generated key, equal to the largest HMAC block size. HMAC would hash a longer key first. */
 export const totpSecretBytesMax = 128;
 /** Maximum validity period of a TOTP code. A longer one would defeat the purpose of a one-time password. */

@@ -4,8 +4,7 @@ import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { Pkcs11Libraries, type TokenLogin } from './libraries.ts';
-import { queuedRequestsMax, rejectedPinsMax } from './limits.ts';
+import { Pkcs11Libraries, type TokenLogin, queuedRequestsMax, rejectedPinsMax } from './libraries.ts';
 import { createSoftHsm, hasSoftHsm, type SoftHsm } from './softhsm.fixture.ts';
 
 const { signal } = new AbortController();

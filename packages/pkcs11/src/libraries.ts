@@ -4,7 +4,6 @@ import type { Secret } from '@lockstep/contract/secret';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { LibraryProcess } from './library-process.ts';
-import { processesMax, queuedRequestsMax, rejectedPinsMax, requestTimeoutMs } from './limits.ts';
 import { createProcessLoginGuard, type LoginGuard } from './login-guard.ts';
 import {
   type ChildRequest,
@@ -14,6 +13,18 @@ import {
   type TokenOperations,
   type TokenSelector,
 } from './protocol.ts';
+
+/** A request that takes longer ends the child process. It includes loading the library and logging in. */
+const requestTimeoutMs = 10_000;
+/** Maximum child processes of a node. Each needs about 60 MB. */
+const processesMax = 12;
+/** Maximum requests that wait for one token. Its child process runs one at a time. */
+export const queuedRequestsMax = 64;
+/**
+ * After this many rejected PINs, a node uses only PINs that a token has accepted. A token's own count does not bound
+ * guessing, because each login with the right PIN resets it.
+ */
+export const rejectedPinsMax = 32;
 
 /** A token, and the PIN of its user. An empty PIN skips the login. */
 export interface TokenLogin {

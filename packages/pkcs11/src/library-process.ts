@@ -1,7 +1,10 @@
 import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { type IpcFailure, IpcProcess } from '@lockstep/net/ipc-process';
-import { restartDelayMsMax, restartDelayMsMin } from './limits.ts';
 import type { ChildRequest, ChildResponse } from './protocol.ts';
+
+/** Bounds of the delay before a child process that failed repeatedly starts again. The first restart has no delay. */
+const restartDelayMsMin = 250;
+const restartDelayMsMax = 10_000;
 
 /** A child process that loads a library. It starts on demand, and again after a crash or a timeout. */
 export class LibraryProcess {

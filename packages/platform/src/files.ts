@@ -3,8 +3,11 @@ import { constants, fstatSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { resolve } from 'node:path';
-import { socketPathBytesMax, systemProgramTimeoutMs } from './limits.ts';
+import { systemProgramTimeoutMs } from './limits.ts';
 import { getOperatingSystem, getWindowsProgram } from './operating-system.ts';
+
+/** Maximum length of a Unix socket's path on macOS, whose `sun_path` has 104 bytes. Linux allows 107. */
+const socketPathBytesMax = 103;
 
 /**
  * Flushes a file or a directory to the disk. A new file can disappear after a power failure unless its directory was

@@ -2,8 +2,11 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { processListBytesMax, systemProgramTimeoutMs } from './limits.ts';
+import { systemProgramTimeoutMs } from './limits.ts';
 import { getOperatingSystem, type OperatingSystem } from './operating-system.ts';
+
+/** Maximum output of `ps`, which is enough for 100,000 processes. */
+const processListBytesMax = 16 * 1_024 * 1_024;
 
 /** Identifies a process even after its ID has been reused. */
 export interface ProcessIdentity {

@@ -1,8 +1,13 @@
 import { type ChildProcess, spawnSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { exitPollIntervalMs, suspendRoundsMax, systemProgramTimeoutMs } from './limits.ts';
+import { systemProgramTimeoutMs } from './limits.ts';
 import { getOperatingSystem, getWindowsProgram, type OperatingSystem } from './operating-system.ts';
 import { listDescendants, type ProcessIdentity, selectRunning } from './process-table.ts';
+
+/** Interval between checks of whether the processes of a stopped command have exited. */
+const exitPollIntervalMs = 25;
+/** Maximum searches for new descendants of a command. One of another user cannot be suspended, and may keep forking. */
+const suspendRoundsMax = 10;
 
 /**
  * Sends SIGTERM, and SIGKILL after `timeoutMs`, to a process and its descendants. A shell does not pass signals on, so

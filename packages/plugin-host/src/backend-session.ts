@@ -6,10 +6,15 @@ import type { GrpcMethod } from './go-plugin/messages.ts';
 import { PluginCallError } from './go-plugin/plugin-client.ts';
 import type { PluginProcessAssignment } from './go-plugin/vault-plugin.ts';
 import { createHostServer } from './host-server.ts';
-import { concurrentBackendCallsMax, pluginCallTimeoutMs, unresponsivePluginTimeoutMs } from './limits.ts';
+import { pluginCallTimeoutMs, unresponsivePluginTimeoutMs } from './limits.ts';
 import { cleanupMethod, setupMethod } from './wire/backend-messages.ts';
 import { truncate } from './wire/decode-reply.ts';
 import { encodeMap } from './wire/encode-request.ts';
+
+/**
+ * Maximum concurrent calls per backend, so that a mount whose server hangs leaves calls for the process's other mounts.
+ */
+export const concurrentBackendCallsMax = 64;
 
 /** One backend within a plugin process, with the server for its storage. Both end together. */
 export class BackendSession {

@@ -75,7 +75,7 @@ export interface SpecialPaths {
 }
 
 /**
- * One mount's storage. Keys and values are within the bounds in `limits.ts`, and at most `concurrentStorageCallsMax`
+ * One mount's storage. Keys and values are within their size limits, and at most `concurrentStorageCallsMax`
  * calls are in flight. The plugin sees the message of a `LockstepError`, and a fixed text for any other error.
  */
 export interface BackendStorage {

@@ -10,10 +10,7 @@ import {
   storageKeyBytesMax,
   storageListBytesMax,
   storageListKeysMax,
-  storageListPageKeys,
   storageValueBytesMax,
-  waitingStorageCallsMax,
-  storageCallsPerSecondMax,
 } from './limits.ts';
 import { encodeAlias, encodeMap, toNanoseconds } from './wire/encode-request.ts';
 import {
@@ -32,6 +29,13 @@ import {
   putMethod,
   refusedMethods,
 } from './wire/host-messages.ts';
+
+/** Number of keys that a listing reads before it checks its limits again. */
+const storageListPageKeys = 5_000;
+/** Maximum calls of one backend that wait for their turn. Further calls fail. */
+const waitingStorageCallsMax = 128;
+/** Sustained rate of one backend's storage and system view calls. Faster calls wait, so they cannot occupy the node. */
+const storageCallsPerSecondMax = 2_000;
 
 type AddMethod = <Q, R>(method: GrpcMethod<Q, R>, handle: (request: Q) => Promise<R>) => void;
 

@@ -8,7 +8,8 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Backend, BackendOptions, BackendPlugin, PluginRequest, PluginResult, SystemView } from './backend.ts';
 import { generateClientIdentity } from './go-plugin/client-identity.ts';
-import { concurrentBackendCallsMax, concurrentStorageCallsMax, storageValueBytesMax } from './limits.ts';
+import { concurrentStorageCallsMax, storageValueBytesMax } from './limits.ts';
+import { concurrentBackendCallsMax } from './backend-session.ts';
 import { createMemoryStorage } from './memory-storage.ts';
 import { openBackendPlugin } from './open-backend-plugin.ts';
 import {

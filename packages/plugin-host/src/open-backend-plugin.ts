@@ -15,7 +15,6 @@ import { BackendSession } from './backend-session.ts';
 import { createPluginUnavailableError } from './go-plugin/await-plugin.ts';
 import { PluginCallError } from './go-plugin/plugin-client.ts';
 import { VaultPlugin } from './go-plugin/vault-plugin.ts';
-import { backendResponseBytesMax } from './limits.ts';
 import {
   backendTypes,
   existenceCheckMethod,
@@ -28,6 +27,9 @@ import {
 } from './wire/backend-messages.ts';
 import { checkNames, decodeError, decodeReply } from './wire/decode-reply.ts';
 import { encodeRequest } from './wire/encode-request.ts';
+
+/** Maximum size of a response from a secret or auth plugin. Fits the OpenAPI document of the largest known plugin. */
+const backendResponseBytesMax = 4 * 1024 * 1024;
 
 const protocol = {
   name: 'backend',

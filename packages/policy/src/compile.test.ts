@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { LockstepError } from '@lockstep/contract/errors';
-import { compilePolicy } from './compile.ts';
-import { policyBytesMax, rulePathLengthMax, wildcardPathSegmentsPerPolicyMax } from './limits.ts';
+import { compilePolicy, wildcardPathSegmentsPerPolicyMax } from './compile.ts';
+import { policyBytesMax, rulePathLengthMax } from './limits.ts';
 
 function refusalOf(text: string): string {
   try {

@@ -8,10 +8,16 @@ import {
   createPolicySyntaxError,
   type HclValue,
 } from './hcl.ts';
-import { policyBytesMax, rulePathLengthMax, ruleOverheadBytes, wildcardPathSegmentsPerPolicyMax } from './limits.ts';
+import { policyBytesMax, rulePathLengthMax, ruleOverheadBytes } from './limits.ts';
 import { parsePathPattern, type Permissions, type Rule } from './rule.ts';
 import { parsePermissions } from './rule-body.ts';
 import { estimateConstraintOverheadBytes, estimateRuleOverheadBytes } from './acl-size.ts';
+
+/**
+ * Maximum number of path segments in a policy, summed over its rules that use the `+` wildcard. Matching one request
+ * may examine every segment, which takes about 10 ms.
+ */
+export const wildcardPathSegmentsPerPolicyMax = 16_384;
 
 /** A parsed and validated ACL policy. */
 export interface CompiledPolicy {

@@ -22,9 +22,12 @@ import { applyPolicyFact } from './apply.ts';
 import { defaultPolicyName, defaultPolicyText, rootPolicyName } from './built-in.ts';
 import { type PolicyFact, policyFacts } from './facts.generated.ts';
 import { policyStorageKey, policyPrefix } from './keys.ts';
-import { policyTextPerListResponseLengthMax, policyBytesMax } from './limits.ts';
+import { policyBytesMax } from './limits.ts';
 import { passwordRoutes } from './passwords/routes.ts';
 import { writePolicy } from './write-policy.ts';
+
+/** Maximum total length of the policy texts in a detailed list, which is built in memory. */
+const policyTextPerListResponseLengthMax = 8 * 1024 * 1024;
 
 const name = lowerCaseField(textField({ description: 'Name of the policy', required: true }));
 const policyText = textField({ description: 'The rules, in HCL or JSON', default: '', max: policyBytesMax });

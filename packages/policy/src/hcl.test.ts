@@ -1,8 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LockstepError } from '@lockstep/contract/errors';
-import { parseHcl } from './hcl.ts';
-import { hclNestingDepthMax } from './limits.ts';
+import { parseHcl, hclNestingDepthMax } from './hcl.ts';
 
 function refusalOf(text: string): string {
   try {

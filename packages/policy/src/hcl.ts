@@ -1,5 +1,14 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { hclNestingDepthMax, errorExcerptLengthMax, hclTokensMax } from './limits.ts';
+
+/**
+ * Maximum number of words, strings and punctuation marks in a policy. A typical rule has 12 to 20. This bounds the time
+ * of one compilation, which does not yield, to less than 100 ms.
+ */
+const hclTokensMax = 65_536;
+/** Maximum nesting depth of blocks and lists, which protects the parser's stack. A policy needs only three levels. */
+export const hclNestingDepthMax = 16;
+/** Maximum length of user input quoted in an error: enough to locate the problem without flooding logs. */
+const errorExcerptLengthMax = 40;
 
 /** A value of HCL 1 or JSON, with the offset at which it begins. */
 export type HclValue =

@@ -3,13 +3,15 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { RecordBatchEncryptor, type RecordEncryptionContext, RecordDecryptor, recordOverheadBytes } from './aead.ts';
 import {
-  encryptionContextFieldBytesMax,
-  derivedKeyCacheSize,
-  recordStorageLocationBytesMax,
+  RecordBatchEncryptor,
+  type RecordEncryptionContext,
+  RecordDecryptor,
+  recordOverheadBytes,
   recordBytesMax,
-} from './limits.ts';
+  derivedKeyCacheSize,
+} from './aead.ts';
+import { encryptionContextFieldBytesMax, recordStorageLocationBytesMax } from './limits.ts';
 import { createPooledRandom } from './random.ts';
 
 const random = createPooledRandom();

@@ -8,13 +8,20 @@ import {
 } from 'node:crypto';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { GenerationalCache } from '@lockstep/contract/generational-cache';
-import {
-  encryptionContextFieldBytesMax,
-  derivedKeyCacheSize,
-  recordStorageLocationBytesMax,
-  recordBytesMax,
-  recordsPerDerivedKeyMax,
-} from './limits.ts';
+import { encryptionContextFieldBytesMax, recordStorageLocationBytesMax } from './limits.ts';
+
+/**
+ * Maximum records per derived key. Exceeds any log entry or database batch, and is far below the 32-bit counter's
+ * range.
+ */
+const recordsPerDerivedKeyMax = 2 ** 20;
+/** Maximum plaintext size of a record: twice the largest log entry. */
+export const recordBytesMax: number = 8 * 1024 * 1024;
+/**
+ * Number of derived keys that a `RecordDecryptor` caches. Records of one batch are often read together. A larger cache
+ * slows a scan of the state, because more keys survive each garbage collection.
+ */
+export const derivedKeyCacheSize = 128;
 
 // Authenticated encryption for all stored data. AES-256-GCM never uses a long-lived key: each batch derives its own key
 // from a random 192-bit salt, so nonces can be counters and per-key message limits are never approached. The derivation

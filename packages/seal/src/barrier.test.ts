@@ -3,7 +3,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { describe, expect, it } from 'vitest';
 import { Barrier } from './barrier.ts';
 import { initialiseSeals, type SealInitializationResult } from './initialise.ts';
-import { transactionsPerEntryMax } from './limits.ts';
+import { transactionsPerEntryMax } from './sealed-entry.ts';
 import { createPooledRandom } from './random.ts';
 import { unwrapRootKeyWithAutoSeals } from './open-root-key.ts';
 import { wrapRootKey, type SealMethod, unwrapRootKeyWithShamirKey } from './root-key.ts';

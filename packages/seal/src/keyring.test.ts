@@ -1,7 +1,13 @@
 import { Secret } from '@lockstep/contract/secret';
 import { describe, expect, it } from 'vitest';
-import { generateSymmetricKey, Keyring, createKeyring, openKeyring, sealKeyring } from './keyring.ts';
-import { keyringVersionsMax } from './limits.ts';
+import {
+  generateSymmetricKey,
+  Keyring,
+  createKeyring,
+  openKeyring,
+  sealKeyring,
+  keyringVersionsMax,
+} from './keyring.ts';
 import { createPooledRandom } from './random.ts';
 import { RecordSealer } from './record-sealer.ts';
 

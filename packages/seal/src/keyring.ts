@@ -2,8 +2,10 @@ import { createSecretKey, hkdfSync, type KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { RecordBatchEncryptor, RecordDecryptor, recordOverheadBytes, saltBytes, type VersionedSubkey } from './aead.ts';
-import { keyringVersionsMax } from './limits.ts';
 import type { Random } from './random.ts';
+
+/** Maximum key versions in the keyring, which must fit in one Raft log entry. Allows 11 years of daily rotation. */
+export const keyringVersionsMax = 4096;
 
 /** Purposes for which separate keys are derived from each key version with HKDF (RFC 5869). */
 export type KeyPurpose =

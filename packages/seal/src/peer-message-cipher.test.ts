@@ -2,7 +2,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { expect, test } from 'vitest';
 import { Barrier } from './barrier.ts';
 import { initialiseSeals } from './initialise.ts';
-import { peerMessagesPerDerivedKeyMax } from './limits.ts';
+import { peerMessagesPerDerivedKeyMax } from './peer-message-cipher.ts';
 import type { PeerMessageCipher } from './peer-message-cipher.ts';
 import { createPooledRandom } from './random.ts';
 import type { SealConfiguration } from './seal-configuration.ts';

@@ -1,9 +1,14 @@
 import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { RecordBatchEncryptor } from './aead.ts';
-import { peerMessagesPerDerivedKeyMax } from './limits.ts';
 import type { Keyring } from './keyring.ts';
 import type { RecordSealer } from './record-sealer.ts';
+
+/**
+ * Maximum node-to-node messages encrypted with one derived key. After a key rotation, a node also keeps using the old
+ * key for this many messages. That gives its peers time to receive the new key.
+ */
+export const peerMessagesPerDerivedKeyMax = 4096;
 
 /** The first fact version at which every member binds its messages to its own cluster ID. */
 const boundMessagesFactVersion = 14;

@@ -1,5 +1,7 @@
 import { randomFillSync } from 'node:crypto';
-import { randomPoolBytes } from './limits.ts';
+
+/** Size of the random byte pool. One refill provides 170 salts. */
+const randomPoolBytes = 4 * 1024;
 
 /** Returns `size` cryptographically secure random bytes that the caller owns. */
 export type Random = (size: number) => Buffer;

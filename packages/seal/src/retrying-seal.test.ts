@@ -1,8 +1,12 @@
 import { type AutoSeal, SealError, type SealFailureReason } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { describe, expect, test } from 'vitest';
-import { autoSealRetryBackoffMs, autoSealCallAttemptsMax } from './limits.ts';
-import { createRetryingSeal, type AutoSealAttemptResult } from './retrying-seal.ts';
+import {
+  createRetryingSeal,
+  type AutoSealAttemptResult,
+  autoSealCallAttemptsMax,
+  autoSealRetryBackoffMs,
+} from './retrying-seal.ts';
 
 const key = new Secret(Buffer.alloc(32, 1));
 const context = Buffer.from('c');

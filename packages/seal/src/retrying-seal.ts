@@ -1,7 +1,11 @@
 import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { type AutoSeal, SealError, type SealFailureReason } from '@lockstep/contract/seal';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import { autoSealRetryBackoffMs, autoSealCallAttemptsMax, autoSealCallTimeoutMs } from './limits.ts';
+import { autoSealCallTimeoutMs } from './limits.ts';
+
+/** Retry settings for calls to an auto seal. The backoff doubles after each attempt and totals about 1.5 seconds. */
+export const autoSealCallAttemptsMax = 4;
+export const autoSealRetryBackoffMs = 250;
 
 /** Outcome and duration of one wrap or unwrap attempt. */
 export interface AutoSealAttemptResult {

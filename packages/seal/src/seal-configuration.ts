@@ -3,9 +3,12 @@ import { WireError } from '@lockstep/contract/wire';
 import { type WrappedRootKey, sealConfigurationCodec } from '@lockstep/contract/log.generated';
 import { recordOverheadBytes } from './aead.ts';
 import { symmetricKeyBytes, sealedKeyringBytesMax } from './keyring.ts';
-import { encryptionContextFieldBytesMax, sealsPerClusterMax, wrappedRootKeyBytesMax } from './limits.ts';
+import { encryptionContextFieldBytesMax, sealsPerClusterMax } from './limits.ts';
 import { defaultKeyRotationPolicy, type KeyRotationPolicy } from './key-rotation.ts';
 import { checkShareCounts } from './shamir/share-counts.ts';
+
+/** Maximum size of a root key wrapped by an external seal. KMS responses are under 7 KiB. */
+const wrappedRootKeyBytesMax = 16 * 1024;
 
 /**
  * The cluster's seal configuration. It is replicated as an unencrypted Raft log entry, because sealed nodes must read

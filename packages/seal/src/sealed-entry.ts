@@ -2,8 +2,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex, Term } from '@lockstep/contract/ids';
 import { WireError } from '@lockstep/contract/wire';
 import { type EntryBody, entryBodyCodec } from '@lockstep/contract/log.generated';
-import { transactionsPerEntryMax } from './limits.ts';
 import type { RecordSealer } from './record-sealer.ts';
+
+/** Maximum transactions per encrypted log entry. The leader's group commit limit is much lower. */
+export const transactionsPerEntryMax: number = 64 * 1024;
 
 /** An entry's position in the Raft log. The entry cannot be decrypted at any other position. */
 export interface LogEntryPosition {

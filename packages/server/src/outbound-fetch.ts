@@ -8,7 +8,11 @@ import {
 } from '@lockstep/contract/outbound-network';
 import { LockstepError } from '@lockstep/contract/errors';
 import { HttpClient, ResponseTooLargeError } from '@lockstep/net/http-client';
-import { outboundResponseBytesMax, unqueuedResponseBytesMax } from './limits.ts';
+
+/** Default size limit for responses to outbound HTTP requests. A key set or token review is a few kilobytes. */
+const outboundResponseBytesMax = 1024 * 1024;
+/** Size above which the HTTP responses of a tenant's servers are parsed one at a time. */
+const unqueuedResponseBytesMax = 8_192;
 
 const client = new HttpClient();
 

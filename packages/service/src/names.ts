@@ -1,6 +1,9 @@
 // The fixed names of the mounts that services use, and of the objects that derive from them.
 import { fieldError } from '@lockstep/contract/errors';
-import { nameLengthMax, pathLengthMax } from './limits.ts';
+import { nameLengthMax } from './limits.ts';
+
+/** Maximum length of a path in a definition. */
+const pathLengthMax = 256;
 
 export const spiffeMount = 'spiffe/';
 export const spiffeAuthMount = 'auth/spiffe/';

@@ -1,9 +1,11 @@
 // Resolves the paths of a definition to the requests that an agent sends for them.
 import type { CertificateRequest } from './delivery/file-spec.ts';
 import type { ServiceEnvironment } from './environment.ts';
-import { needsMax } from './limits.ts';
 import type { DeclaredSource, ParsedService } from './parse-definition.ts';
 import { type KeyPath, ServiceError } from './service-error.ts';
+
+/** Maximum different paths of a service. Each needs rules in two policies. */
+const needsMax = 64;
 
 /** One path that a service uses. Its owner must have `capability` on `apiPath`. */
 export type Need = {

@@ -7,10 +7,13 @@ import type { CertificateRequest, FileSource, FileSpec, Mapping } from './delive
 import { relaysFileName } from './delivery/parse-relay.ts';
 import { parseServiceVariables } from './delivery/parse-variables.ts';
 import type { ServiceDefinition, ServiceFile, ServiceIdentity, ServicePlace } from '@lockstep/reports/service-reports';
-import { definitionBytesMax, entriesMax, peersMax } from './limits.ts';
+import { definitionBytesMax, peersMax } from './limits.ts';
 import { namePattern, nameRule, pathPattern, pathRule } from './names.ts';
 import { parsePlace } from './places.ts';
 import { type KeyPath, ServiceError } from './service-error.ts';
+
+/** Maximum entries of each of `env`, `allow` and `files`. An agent writes at most 100 files for a workload. */
+const entriesMax = 48;
 
 /** A valid definition. */
 export interface ParsedService {

@@ -4,7 +4,12 @@ import { type KeyType, keyTypes } from './delivery/file-spec.ts';
 import type { JsonObject } from '@lockstep/contract/json';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import type { CertificateNeed } from './needs.ts';
-import { certificateTtlSecondsDefault } from './limits.ts';
+
+/**
+ * Maximum lifetime of a service's certificates if neither the definition nor the role has a TTL.
+ * It is a mount's default.
+ */
+const certificateTtlSecondsDefault = 768 * 3_600;
 
 export interface CertificateNames {
   /** The common names and the DNS names, in lower case. */

@@ -5,8 +5,13 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { ServicePlace, ServiceRepository } from '@lockstep/reports/service-reports';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { listJobEvents } from './job-events.ts';
-import { eventsPerPlaceMax, groupsPerServiceMax, ownerPlacesBytesMax } from './limits.ts';
+import { ownerPlacesBytesMax } from './limits.ts';
 import { namePattern, nameRule, pathPattern, pathRule, spiffeAuthMount } from './names.ts';
+
+/** Maximum host groups of a service. Its transaction may rewrite the policy of each old and each new group. */
+const groupsPerServiceMax = 8;
+/** Maximum `events` of a place. GitHub has fewer. */
+const eventsPerPlaceMax = 48;
 
 const kinds = ['hosts', 'kubernetes', 'github', 'gitlab'] as const;
 const jobConditions = ['branch', 'tag', 'environment'] as const;

@@ -3,7 +3,12 @@ import { isJsonObject, type Json, type JsonObject } from '@lockstep/contract/jso
 import type { ServiceDefinition } from '@lockstep/reports/service-reports';
 import { findFileReservation, type Reservation } from './delivery/reserved-variables.ts';
 import { toVariableName } from './delivery/variables.ts';
-import { examinedNameLengthMax } from './limits.ts';
+
+/**
+ * Total length of variables' names after which the check of a write examines no further prefix. That takes some tens
+ * of milliseconds. The check only warns early, because `run` and the agent refuse a reserved variable in any case.
+ */
+const examinedNameLengthMax = 100_000;
 
 export interface ReservedField {
   readonly field: string;

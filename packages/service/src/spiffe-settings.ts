@@ -1,7 +1,11 @@
 import { tryParseDuration } from '@lockstep/contract/duration';
 import { findMountType, type ServiceEnvironment } from './environment.ts';
-import { jwtSvidTtlSeconds, svidTtlSeconds } from './limits.ts';
 import { spiffeMount } from './names.ts';
+
+/** Lifetime of a service's X.509-SVIDs, if the mount's `key_lifetime` allows it. */
+const svidTtlSeconds = 3_600;
+/** Lifetime of a service's JWT-SVIDs, if the mount's `key_lifetime` allows it. */
+const jwtSvidTtlSeconds = 300;
 
 export interface SpiffeSettings {
   readonly trustDomain: string;

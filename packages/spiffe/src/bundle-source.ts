@@ -7,15 +7,19 @@ import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untruste
 import { formatBundle, parseBundle, parsePemBundle, type TrustBundle } from './bundle.ts';
 import { type BundleSource, bundleSourceCodec } from './bundle-source.generated.ts';
 import { type FetchCall, fetchBundle, parseEndpointUrl } from './fetch-bundle.ts';
-import {
-  bundleBytesMax,
-  firstRetrySecondsMax,
-  refreshSecondsDefault,
-  refreshSecondsMax,
-  refreshSecondsMin,
-  retrySecondsMax,
-} from './limits.ts';
+import { bundleBytesMax } from './limits.ts';
 import { parseSpiffeId } from './spiffe-id.ts';
+
+/** Interval between fetches of a bundle without a refresh hint (SPIFFE Trust Domain and Bundle §4.1.2). */
+const refreshSecondsDefault = 300;
+/** Minimum interval between fetches, so that an endpoint's hint cannot fill the log. */
+const refreshSecondsMin = 5;
+/** Maximum interval between fetches, which bounds how long a withdrawn key is still trusted. */
+const refreshSecondsMax = 3_600;
+/** Maximum interval between fetches after the first failure. */
+const firstRetrySecondsMax = 60;
+/** Maximum interval between fetches after repeated failures. */
+const retrySecondsMax = 300;
 
 export const bundleProfiles: readonly string[] = ['https_web_bundle', 'https_spiffe_bundle', 'https_web_pem', 'static'];
 

@@ -11,7 +11,9 @@ import {
 import { parsePemBlocks } from '@lockstep/contract/pem';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { requireClassicalKey } from '@lockstep/x509/public-key';
-import { bundleKeysMax } from './limits.ts';
+
+/** Maximum number of keys in a trust bundle. A login may try each of them. */
+const bundleKeysMax = 64;
 
 /** The public keys of one trust domain. */
 export interface TrustBundle {

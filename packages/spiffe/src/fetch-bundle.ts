@@ -8,8 +8,15 @@ import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
 import * as oids from '@lockstep/x509/oids';
 import { parseBundle, parsePemBundle, type TrustBundle } from './bundle.ts';
 import type { BundleSource } from './bundle-source.generated.ts';
-import { bundleBytesMax, chainLengthMax, fetchTimeoutMs, redirectsMax } from './limits.ts';
+import { bundleBytesMax } from './limits.ts';
 import { verifyX509Svid } from './x509-svid.ts';
+
+/** Maximum number of certificates in an X.509-SVID's chain that are read from a bundle endpoint. */
+const chainLengthMax = 8;
+/** Deadline for fetching a bundle, including redirects. It leaves time within a request's 30 seconds. */
+const fetchTimeoutMs = 10_000;
+/** Maximum number of redirects of one fetch. */
+const redirectsMax = 3;
 
 export type FetchCall = Pick<Call, 'network' | 'now' | 'signal'>;
 

@@ -2,7 +2,11 @@
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { fieldError } from '@lockstep/contract/errors';
 import type { FieldSpec } from '@lockstep/contract/fields';
-import { spiffeIdLengthMax, trustDomainLengthMax } from './limits.ts';
+
+/** Maximum length of a SPIFFE ID, in bytes (SPIFFE-ID §2.3). */
+const spiffeIdLengthMax = 2_048;
+/** Maximum length of a trust domain's name, in bytes (SPIFFE-ID §2.3). */
+const trustDomainLengthMax = 255;
 
 /** The valid ID of a workload. */
 export interface SpiffeId {

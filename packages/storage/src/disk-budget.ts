@@ -1,7 +1,22 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { retainedLogBytesMin } from '@lockstep/core/limits';
 import type { LogSpaceLimits, LogSpaceUsage } from '@lockstep/core/state/compaction';
-import { bulkWriteMarginRatio, heldLogSpaceRatio, retainedLogSpaceRatio, wantedLogBytesMin } from './limits.ts';
+
+/** Size of the applied entries that a node retains however little disk space it has. */
+const retainedLogBytesMin = 32 * 1024 * 1024;
+/**
+ * Bulk writers stop this far above the disk-full threshold, as a fraction of it, so that their writes in flight do not
+ * make the node refuse client writes.
+ */
+const bulkWriteMarginRatio = 1 / 16;
+/**
+ * Size of the log that a node retains even for a small state, if it has the space. It covers a restart of one or two
+ * minutes at the highest measured write rate.
+ */
+const wantedLogBytesMin = 512 * 1024 * 1024;
+/** Share of the spare disk space that the retained log may use. The rest lets writers start before the log shrinks. */
+const retainedLogSpaceRatio = 1 / 3;
+/** Share of the spare disk space that the log may use while a snapshot transfer holds it. */
+const heldLogSpaceRatio = 3 / 4;
 
 /** A part of the data directory that may have its own file system. `data` is the directory itself. */
 export type DiskArea = 'data' | 'state' | 'log' | 'restores';

@@ -1,13 +1,18 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { MountId } from '@lockstep/contract/ids';
 import type { WritableState } from '@lockstep/contract/state';
-import { bytesPerUnitOfWork, stateValueBytesMax, workBetweenYieldsMin } from './limits.ts';
+import { stateValueBytesMax } from './limits.ts';
 import { validateStateKey, mountPrefix } from './state-key.ts';
 import { type PreviousRecord, type PreviousState, PreviousValues } from './previous-values.ts';
 import { internalMountId } from './mounts.ts';
 import { setMountCondition } from './condition-index.ts';
 import { setJobRunTime } from './schedule-index.ts';
 import { readRewoundMs } from './time-rewinds.ts';
+
+/** Size of a value that costs as much to load or store as one access to a key. See `LogEntryWriteBuffer.work`. */
+const bytesPerUnitOfWork = 1 * 1024;
+/** Work between two points at which a loop over an entry's keys can pause. It takes a few milliseconds at most. */
+const workBetweenYieldsMin = 128;
 
 interface UndoRecord {
   readonly mount: MountId;

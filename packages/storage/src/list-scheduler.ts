@@ -1,7 +1,15 @@
 import { setImmediate } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
-import { databaseSliceMs, listTurnTimeoutMs, waitingListsMax } from './limits.ts';
+import { databaseSliceMs } from './limits.ts';
+
+/** Maximum lists that wait for their turn on one thread. It is twice the requests that a thread runs at a time. */
+export const waitingListsMax = 4_096;
+/**
+ * Longest wait of a list for one turn. It bounds the work for clients that have left, and the age of the lists'
+ * snapshots.
+ */
+const listTurnTimeoutMs = 10_000;
 
 /**
  * Divides one thread's time for lists among clients. The size of a list's result does not predict its cost, because

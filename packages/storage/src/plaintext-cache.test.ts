@@ -1,7 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cacheEntryOverheadBytes } from './limits.ts';
-import { absentValueMarker, PlaintextCache } from './plaintext-cache.ts';
+import { absentValueMarker, PlaintextCache, cacheEntryOverheadBytes } from './plaintext-cache.ts';
 import type { VersionedValue } from './stored-value.ts';
 
 const rowBytes = cacheEntryOverheadBytes + 2 + 10;

@@ -1,7 +1,9 @@
 import { compactBytes } from '@lockstep/contract/compact-bytes';
 import { emptyValue } from '@lockstep/contract/state';
-import { cacheEntryOverheadBytes } from './limits.ts';
 import type { VersionedValue } from './stored-value.ts';
+
+/** Estimated memory overhead of a cached value, for its map entry and array header. */
+export const cacheEntryOverheadBytes = 256;
 
 /** Cache marker for a key that is known to be absent. No stored value has version 0. */
 export const absentValueMarker: VersionedValue = { value: emptyValue, version: 0 };

@@ -1,6 +1,11 @@
-import { retainedValueBytesMax } from './limits.ts';
 import type { HashedRecord } from './state-hash.ts';
 import type { VersionedValue } from './stored-value.ts';
+
+/**
+ * Maximum size of the earlier values that one log entry keeps in memory. Of further ones, it keeps only the hashes,
+ * because one deletion can replace a gigabyte. Ordinary entries stay far below it.
+ */
+export const retainedValueBytesMax: number = 8 * 1024 * 1024;
 
 /** The state before a log entry. It must not change while the entry is applied. */
 export interface PreviousState {

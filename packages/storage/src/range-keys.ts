@@ -1,8 +1,12 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeyRange } from '@lockstep/contract/state';
 import { getCurrentTurnKey, yieldIfInHandler } from '@lockstep/contract/work-budget';
-import { keysPerRangeQueryMax, keysWithoutYieldMax } from './limits.ts';
 import type { StateDatabase } from './state-database.ts';
+
+/** Maximum keys per range query: 100,000 (a few megabytes of JSON), plus one to detect truncation. */
+export const keysPerRangeQueryMax = 100_001;
+/** A handler yields after a range read that returns more keys than this. A shorter read does not justify the delay. */
+const keysWithoutYieldMax = 16;
 
 /**
  * Lists a mount's keys in byte order as of the call, merging the database with queued writes.

@@ -4,9 +4,17 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
 import { recordStorageLocationBytesMax } from '@lockstep/seal/limits';
-import { snapshotChunkBytes, snapshotHeaderBytesMax, stateValueBytesMax } from './limits.ts';
+import { stateValueBytesMax } from './limits.ts';
 import { type SealConfigRecord, type LastRestoreRecord, toLastRestoreRecord } from './state-records.ts';
 import { snapshotHeaderCodec } from '@lockstep/contract/log.generated';
+
+/** Chunk size for snapshot I/O and hashing. One chunk blocks the event loop for less than a millisecond. */
+const snapshotChunkBytes = 256 * 1024;
+/**
+ * Maximum size of a snapshot header. The header includes the seal configuration and keyring, which can be as large as a
+ * log entry.
+ */
+const snapshotHeaderBytesMax = 5 * 1024 * 1024;
 
 // Snapshot file format:
 // file := "LKSS" format:u8 length:u32 header record* 0x00 records:u64 sha256(32)

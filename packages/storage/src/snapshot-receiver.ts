@@ -1,10 +1,15 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import type { DiskBudget, DiskReservation } from './disk-budget.ts';
-import { incomingSnapshotIdleTimeoutMs, incomingSnapshotSpaceRatio, receivedSnapshotBytesMax } from './limits.ts';
+import { incomingSnapshotIdleTimeoutMs } from './limits.ts';
 import { invalidSnapshotError, parseSnapshotIndex } from './snapshot-file.ts';
 import { type NewDatabase, StateBuilder } from './state-builder.ts';
 import type { StateIntegrityTracker } from './state-integrity.ts';
+
+/** Disk space for a new database, as a multiple of its snapshot's size. Covers RocksDB's indexes and filters. */
+const incomingSnapshotSpaceRatio = 1.1;
+/** Maximum size of an incoming snapshot. Far above any realistic state, but stops a peer from sending without limit. */
+const receivedSnapshotBytesMax = 1024 * 1024 * 1024 * 1024;
 
 export interface ReceivedChunk {
   readonly id: string;

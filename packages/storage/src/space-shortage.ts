@@ -1,6 +1,8 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { SnapshotSpaceShortage } from '@lockstep/core/peers/node-report';
-import { spaceShortageReportMs } from './limits.ts';
+
+/** Time for which a node reports that a transfer lacked disk space. The leader retries twice within it. */
+const spaceShortageReportMs = 25_000;
 
 /** Remembers for a short time that a snapshot transfer lacked disk space, so that the cluster's status can show it. */
 export class SpaceShortageTracker {

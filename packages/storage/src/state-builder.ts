@@ -1,9 +1,11 @@
 import { rm } from 'node:fs/promises';
-import { builderQueueBytesMax } from './limits.ts';
 import type { SnapshotHeader } from './snapshot-file.ts';
 import type { BuildSettings, StateBuilderCalls } from './state-builder-main.ts';
 import type { StateMetadata } from './state-metadata.ts';
 import { StorageThread } from './storage-thread.ts';
+
+/** Maximum bytes of a snapshot that wait for the thread that builds its database. Enough to keep that thread busy. */
+const builderQueueBytesMax = 4 * 1024 * 1024;
 
 /** An unused database directory in the state directory. */
 export interface NewDatabase {

@@ -9,8 +9,7 @@ import { createKeyring } from '@lockstep/seal/keyring';
 import { createPooledRandom } from '@lockstep/seal/random';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { compactionDelayMsMax } from './limits.ts';
-import { StateCompactor, sumGarbageBytes } from './state-compactor.ts';
+import { StateCompactor, sumGarbageBytes, compactionDelayMsMax } from './state-compactor.ts';
 import { openStateDb, type StateDb } from './state-db.ts';
 import { measureState } from './state-directory.ts';
 

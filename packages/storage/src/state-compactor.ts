@@ -1,18 +1,27 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { FreeSpaceLevel } from '@lockstep/core/peers/node-report';
-import {
-  compactedGarbageBytesMin,
-  compactedGarbageRatioMin,
-  compactionDelayMsMax,
-  compactionWriteRatioMax,
-  deletionPauseMs,
-  lowDiskGarbageBytesMin,
-  lowDiskGarbageRatioMin,
-  manuallyCompactedTableBytesMax,
-  oldestBlobFilesRatio,
-} from './limits.ts';
 import type { CompactionScope, DatabaseFiles } from './state-database.ts';
 import type { StateDb } from './state-db.ts';
+
+/**
+ * Share of the blob files, oldest first, whose values every compaction copies (`blob_garbage_collection_age_cutoff`).
+ */
+const oldestBlobFilesRatio = 0.25;
+/** Tables that one step of a manual compaction rewrites: RocksDB's `max_compaction_bytes`, and one more table. */
+const manuallyCompactedTableBytesMax = 1664 * 1024 * 1024;
+/** Garbage below this size, or below this share of the live values, does not justify a compaction. */
+const compactedGarbageBytesMin = 1 * 1024 * 1024;
+const compactedGarbageRatioMin = 0.02;
+/** On a low disk, the state is compacted once this size and this share of it have been deleted or overwritten. */
+const lowDiskGarbageBytesMin = 32 * 1024 * 1024;
+const lowDiskGarbageRatioMin = 0.5;
+/** Bytes that the steps of one compaction may write in all, as a multiple of the state's live size. */
+const compactionWriteRatioMax = 2;
+/**
+ * A compaction can make the disk `exhausted`, which refuses deletions. So it waits for a pause in them, up to a limit.
+ */
+const deletionPauseMs = 2_000;
+export const compactionDelayMsMax = 20_000;
 
 export interface StateCompactorOptions {
   readonly state: Pick<StateDb, 'discardedBytes' | 'describeFiles' | 'compact'>;

@@ -12,7 +12,8 @@ import { createKeyring } from '@lockstep/seal/keyring';
 import { createPooledRandom } from '@lockstep/seal/random';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { retainedValueBytesMax, waitingListsMax } from './limits.ts';
+import { retainedValueBytesMax } from './previous-values.ts';
+import { waitingListsMax } from './list-scheduler.ts';
 import { type LogEntryWriteBuffer, openStateDb, type StateDb } from './state-db.ts';
 import { StateReplica } from './state-replica.ts';
 

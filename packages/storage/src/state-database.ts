@@ -2,16 +2,19 @@ import { setImmediate } from 'node:timers/promises';
 import { type Key, RocksDatabase, type RocksDatabaseOptions, Transaction } from '@harperfast/rocksdb-js';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { KeyRange } from '@lockstep/contract/state';
-import {
-  databaseBlobBytesMin,
-  databaseBlockCacheBytes,
-  databaseInfoLogBytes,
-  databaseKeyBytesMax,
-  databaseSliceMs,
-  databaseWriteBufferBytes,
-  rangeEndBytesMax,
-} from './limits.ts';
+import { databaseKeyBytesMax, databaseSliceMs, rangeEndBytesMax } from './limits.ts';
 import { ListScheduler } from './list-scheduler.ts';
+
+/**
+ * Size of a RocksDB write buffer; up to two are in memory. Larger buffers mean fewer table files but slower recovery.
+ */
+export const databaseWriteBufferBytes: number = 16 * 1024 * 1024;
+/** Values of this size or more are in blob files, so that most compactions need not copy them. */
+const databaseBlobBytesMin = 2 * 1024;
+/** Size of RocksDB's block cache, which contains ciphertext. The databases of a process share it. */
+const databaseBlockCacheBytes = 32 * 1024 * 1024;
+/** Size at which RocksDB rotates its diagnostic log, the file LOG. It keeps five files. */
+const databaseInfoLogBytes = 1 * 1024 * 1024;
 
 /** Writes to store. Each key includes its mount prefix, and each value is encoded. An undefined value is a deletion. */
 export type EncodedWriteBatch = ReadonlyMap<string, Uint8Array | undefined>;

@@ -5,10 +5,21 @@ import { LogIndex } from '@lockstep/contract/ids';
 import { replaceFileDurably } from '@lockstep/core/log/replace-file';
 import { syncPath } from '@lockstep/platform/files';
 import { ActiveDatabase, createLostWritesError, readBatchNumber, readSyncedBatchNumber } from './active-database.ts';
-import { compactedBlobRatio, compactedTableBytesMax, viewBlockBytes, viewBlockRecordsMax } from './limits.ts';
+import { viewBlockBytes, viewBlockRecordsMax } from './limits.ts';
 import { isCorruptionError, StateDatabase } from './state-database.ts';
 import { readStateMetadata, type StateMetadata, writeStateMetadata } from './state-metadata.ts';
 import { digestBytes } from './state-record-hasher.ts';
+
+/**
+ * Tables that one compaction rewrites: a table of 64 MiB, and the eleven that it overlaps in a level of ten times the
+ * size. The binding does not allow smaller tables.
+ */
+const compactedTableBytesMax = 768 * 1024 * 1024;
+/**
+ * Values of 2 KiB or more are in blob files. A compaction can rewrite the oldest quarter of those files, which
+ * tend to be the largest. We measured two fifths of their bytes.
+ */
+const compactedBlobRatio = 0.5;
 
 // Layout of the state directory:
 // - current: pointer file with the name of the active database, or `none` until the first one is complete

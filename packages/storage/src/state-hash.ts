@@ -1,8 +1,13 @@
 import type { KeyObject } from 'node:crypto';
 import type { StateDigestAtIndex } from '@lockstep/core/peers/node-report';
 import { digestBytes, StateRecordHasher, xorDigest } from './state-record-hasher.ts';
-import { recentStateDigestsMax } from './limits.ts';
 import type { VersionedValue } from './stored-value.ts';
+
+/**
+ * Number of recent entries whose state digest is retained. Covers one second at peak load, so that nodes at slightly
+ * different indexes can compare digests.
+ */
+export const recentStateDigestsMax = 4096;
 
 /** A record's part of the state digest, from `hashRecord`. */
 export interface HashedRecord {

@@ -11,10 +11,9 @@ import { RecordSealer } from '@lockstep/seal/record-sealer';
 import * as fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import { digestBytes, StateRecordHasher } from './state-record-hasher.ts';
-import { recentStateDigestsMax } from './limits.ts';
 import { findDatabaseFile, flipBit, type RawDatabase, withRawDatabase } from './raw-database.fixture.ts';
 import { type LogEntryWriteBuffer, openStateDb, type StateDb } from './state-db.ts';
-import { chooseDigestCheckpointIndex, StateHash } from './state-hash.ts';
+import { chooseDigestCheckpointIndex, StateHash, recentStateDigestsMax } from './state-hash.ts';
 import type { StateDbOptions } from './state-options.ts';
 
 const random = createPooledRandom();

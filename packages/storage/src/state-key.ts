@@ -1,6 +1,9 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type MountId, splitMountId } from '@lockstep/contract/ids';
-import { namespaceOrMountIdCharsMax, storageKeyBytesMax } from './limits.ts';
+import { storageKeyBytesMax } from './limits.ts';
+
+/** Maximum length of a namespace or mount ID. Generated IDs have 36 characters. */
+const namespaceOrMountIdCharsMax = 128;
 
 // Key layout:
 // - m/<name>: unencrypted metadata about the state

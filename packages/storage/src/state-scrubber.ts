@@ -1,12 +1,17 @@
-import {
-  scrubBytesPerSecond,
-  scrubIntervalMs,
-  scrubInitialDelayMs,
-  scrubPollIntervalMs,
-  scrubRetryDelayMs,
-  urgentScrubBytesPerSecond,
-} from './limits.ts';
 import type { StateIntegrityTracker } from './state-integrity.ts';
+
+/** Read rate of the background integrity scan (scrub): 10 GB in 40 minutes, a small fraction of disk bandwidth. */
+const scrubBytesPerSecond = 4 * 1024 * 1024;
+/** Read rate of an urgent integrity scan, such as after a mismatch with a peer. It leaves CPU time for requests. */
+const urgentScrubBytesPerSecond = 32 * 1024 * 1024;
+/** Interval between the end of one integrity scan and the start of the next. */
+const scrubIntervalMs = 6 * 3_600_000;
+/** Delay before the first integrity scan, so that it does not compete with startup. */
+const scrubInitialDelayMs = 600_000;
+/** Delay after a scan that could not finish, for example for lack of disk space. */
+const scrubRetryDelayMs = 10_000;
+/** Interval at which the node checks whether to start an integrity scan. */
+const scrubPollIntervalMs = 2_000;
 
 export interface StateScrubberOptions {
   readonly integrity: Pick<StateIntegrityTracker, 'scan' | 'isDigestKnown' | 'corruption'>;

@@ -1,13 +1,20 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { DigestKeys } from './digest-verifier.ts';
 import type { DiskReservation } from './disk-budget.ts';
-import { viewReservedBytesMax, viewReservedRatio, viewStallTimeoutMs } from './limits.ts';
+import { viewStallTimeoutMs } from './limits.ts';
 import type { SnapshotHeader } from './snapshot-file.ts';
 import type { StateViewCalls } from './state-view-main.ts';
 import type { SnapshotBlock, StateViewReaderOptions } from './state-view-reader.ts';
 import { StorageThread } from './storage-thread.ts';
 
 export type { SnapshotBlock, SnapshotSummary } from './state-view-reader.ts';
+
+/**
+ * Disk space that a view reserves, as a fraction of the state's size and at most. It covers the values that are
+ * overwritten and the log that is held while the view is open. The view may use more while the disk has space.
+ */
+const viewReservedRatio = 0.05;
+const viewReservedBytesMax = 256 * 1024 * 1024;
 
 export interface StateViewOptions extends StateViewReaderOptions {
   /** Directory of a database that this process has open. Close the view before the database. */

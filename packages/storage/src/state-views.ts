@@ -1,8 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DiskBudget } from './disk-budget.ts';
-import { openViewsMax } from './limits.ts';
 import type { StateIntegrityTracker } from './state-integrity.ts';
 import { StateView } from './state-view.ts';
+
+/** Maximum open views of the state, for followers, backups and the scrub together. Each has a thread. */
+const openViewsMax = 8;
 
 export interface OpenStateViewsOptions {
   readonly clusterId: string;

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex } from '@lockstep/contract/ids';
 import { afterEach, describe, expect, it } from 'vitest';
-import { writeQueueBytesMax, stateValueBytesMax } from './limits.ts';
+import { stateValueBytesMax } from './limits.ts';
 import { StateDatabase } from './state-database.ts';
-import { WriteQueue } from './write-queue.ts';
+import { WriteQueue, writeQueueBytesMax } from './write-queue.ts';
 
 const folders: string[] = [];
 const databases: StateDatabase[] = [];

@@ -1,7 +1,6 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { ActiveDatabase } from './active-database.ts';
-import { delayedWriteBytesMax, stateWriteDelayMs, writeQueueBytesMax } from './limits.ts';
 import { type EncodedWriteBatch, isCorruptionError } from './state-database.ts';
 import { appliedIndexStorageKey, sealConfigStorageKey, stateDigestStorageKey } from './state-key.ts';
 import {
@@ -10,6 +9,16 @@ import {
   sealConfigRecordCodec,
   digestRecordCodec,
 } from './state-records.ts';
+
+/**
+ * Maximum size of the writes queued for the database, about two seconds of work for a busy disk.
+ * Above it, no log entries are applied until the queue drains.
+ */
+export const writeQueueBytesMax: number = 64 * 1024 * 1024;
+/** Time for which applied entries are collected into one batch. Each batch costs a switch to the commit thread. */
+const stateWriteDelayMs = 100;
+/** Size above which a batch is written without waiting. Every range query scans the waiting batch. */
+const delayedWriteBytesMax = 256 * 1024;
 
 interface Batch {
   readonly writes: Map<string, Uint8Array | undefined>;

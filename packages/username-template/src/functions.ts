@@ -1,6 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { matchesGlob } from '@lockstep/contract/glob';
-import { templateRandomStringLengthMax } from './limits.ts';
 import { formatGoTime } from './go-time.ts';
 import { formatPrintf } from './printf.ts';
 import {
@@ -12,6 +11,9 @@ import {
   toByteString,
   type Value,
 } from './values.ts';
+
+/** Maximum length argument of the `random` template function. */
+const templateRandomStringLengthMax = 256;
 
 export interface TemplateFunctionContext {
   /** Generates a random alphanumeric string. */

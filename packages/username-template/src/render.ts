@@ -1,4 +1,4 @@
-import { templateDepthMax, templateEvaluationStepsMax } from './limits.ts';
+import { templateDepthMax } from './limits.ts';
 import { callFunction, type TemplateFunctionContext } from './functions.ts';
 import {
   type TemplateControlFlowNode,
@@ -16,6 +16,9 @@ import {
   toByteString,
   type Value,
 } from './values.ts';
+
+/** Maximum values evaluated and blocks entered while rendering a template. Bounds loops and recursion. */
+const templateEvaluationStepsMax = 500;
 
 /** The field values, randomness and time available to a template. */
 export interface TemplateContext extends TemplateFunctionContext {

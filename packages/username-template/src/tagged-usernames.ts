@@ -2,7 +2,12 @@ import { createHmac } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { usernameHmacSecretStorageKey } from './keys.ts';
-import { orphanedAccountNameLengthMax } from './limits.ts';
+
+/**
+ * The scan for orphaned accounts skips usernames longer than this. Lockstep never generates such names, and a malicious
+ * database could send them to waste CPU.
+ */
+const orphanedAccountNameLengthMax = 255;
 
 /**
  * Length of the tag in a generated username: random characters followed by their truncated HMAC. The tag identifies the

@@ -1,5 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { templateOutputLengthMax } from './limits.ts';
+
+/** Maximum output length of each template function, because chained functions can grow a string exponentially. */
+const templateOutputLengthMax = 1024;
 
 /**
  * A template value. As in Go, a string is a byte sequence, with one byte per character. A map holds the template's

@@ -10,13 +10,20 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { emptyValue, type ReadableState, type WritableState } from '@lockstep/contract/state';
 import { type BundleReport, bundleReportCodec } from './bundle-report.generated.ts';
-import {
-  bundleReportLifetimeMs,
-  bundleReportsPerCallerMax,
-  bundleReportsPerMountMax,
-  lateReportersListedMax,
-  reporterNameLengthMax,
-} from './limits.ts';
+
+/** Time after its last recorded report at which a reporter of a trust bundle is forgotten. */
+const bundleReportLifetimeMs = 24 * 3_600_000;
+/** Maximum reporters of a mount: one for each service account on each node of a large Kubernetes cluster. */
+const bundleReportsPerMountMax = 20_000;
+/**
+ * Maximum reporters of one entity or token, so that it cannot keep others out.
+ * The agents of a fleet often share an entity.
+ */
+export const bundleReportsPerCallerMax = 5_000;
+/** Maximum length of a reporter's name, which is that of a DNS name. */
+const reporterNameLengthMax = 253;
+/** Maximum number of late reporters that a rotation's status names. */
+export const lateReportersListedMax = 100;
 
 export type BundleReportFact = { readonly type: 'bundleReported' } & BundleReport;
 

@@ -2,7 +2,22 @@
 // Times are in milliseconds since the Unix epoch.
 // docs/design/time.md gives the reasoning.
 import type { Call } from '@lockstep/contract/engine';
-import { expiredCaRetentionMsMax, expiredCasMax, misdatedCaRetentionMs, stableTimeCheckIntervalMs } from './limits.ts';
+
+/**
+ * Maximum time for which the key of an expired CA is kept. It covers clock errors that the stable time does not detect.
+ */
+const expiredCaRetentionMsMax = 24 * 3600_000;
+/**
+ * Maximum number of expired CAs that a mount keeps. Short-lived CAs would otherwise fill it while the stable time is
+ * behind.
+ */
+export const expiredCasMax = 32;
+/**
+ * Time after a rewind for which a CA that is dated in the future is kept, because the rewind may have been the error.
+ */
+const misdatedCaRetentionMs = 7 * 24 * 3600_000;
+/** Interval at which a pending deletion checks whether the stable time has caught up. */
+const stableTimeCheckIntervalMs = 3600_000;
 
 export type CaClock = Pick<Call, 'now' | 'cluster'>;
 

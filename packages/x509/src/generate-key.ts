@@ -5,10 +5,12 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bitString, type Der, encode, tagExplicit, integer, octetString, sequence } from './der.ts';
 import type { GeneratedRsaKey } from './generate-rsa-key.ts';
-import { keyGenerationAttemptsMax } from './limits.ts';
 import { encodeMlDsaPkcs8, getMlDsaParameterSet, mlDsaParameterSets, mlDsaSeedBytes } from './ml-dsa.ts';
 import { type Curve, curves, ed25519Algorithm, type KeyType, type PublicKey, rsaAlgorithm } from './public-key.ts';
 import { extractPublicKey, loadStoredPrivateKey } from './stored-key.ts';
+
+/** Maximum attempts to sample an EC private key. Each attempt fails with probability at most 2^-32. */
+const keyGenerationAttemptsMax = 128;
 
 export interface KeySpec {
   readonly type: KeyType;

@@ -1,6 +1,9 @@
 // Normalizes hostnames, wildcards and email addresses for use in certificates and role matching.
 import { domainToASCII, domainToUnicode } from 'node:url';
-import { hostnameLengthMax, emailLocalPartLengthMax } from './limits.ts';
+import { hostnameLengthMax } from './limits.ts';
+
+/** Maximum length of an email address's local part (RFC 5321 §4.5.3.1.1). */
+const emailLocalPartLengthMax = 64;
 
 const label = '[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?';
 const hostname = new RegExp(`^${label}(?:\\.${label})*$`);

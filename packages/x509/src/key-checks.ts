@@ -3,7 +3,12 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { decodeOid } from './der.ts';
 import { DerReader } from './der-reader.ts';
-import { derKeyBytesMax, rsaBitsMax, rsaExponentMax } from './limits.ts';
+import { rsaBitsMax } from './limits.ts';
+
+/** Maximum public exponent of an RSA key. A larger exponent would slow down signature verification. */
+const rsaExponentMax = 2 ** 32 - 1;
+/** Maximum size of a DER key. The largest supported one, an expanded ML-DSA-87 private key, has about 5,000 bytes. */
+const derKeyBytesMax = 8192;
 
 const rsa = '1.2.840.113549.1.1.1';
 const rsaPss = '1.2.840.113549.1.1.10';

@@ -11,9 +11,12 @@ import {
   buildTaggedValue,
 } from './der.ts';
 import { DerReader } from './der-reader.ts';
-import { ocspNonceBytesMax, ocspCertIdsMax } from './limits.ts';
+import { ocspCertIdsMax } from './limits.ts';
 import * as oids from './oids.ts';
 import type { ParsedCertificate } from './parse-certificate.ts';
+
+/** Maximum size of the OCSP nonce extension. Fits the longest nonce of RFC 8954 (32 bytes) and RFC 9654 (128 bytes). */
+const ocspNonceBytesMax = 160;
 
 /** An OCSP CertID: hashes of the issuer's name and key, and the certificate's serial number. */
 export interface CertificateId {

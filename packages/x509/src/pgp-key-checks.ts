@@ -1,7 +1,18 @@
 import { hash } from 'node:crypto';
 import { fieldError } from '@lockstep/contract/errors';
 import { checkEdwardsPoint, checkRsaKeyComponents, unsupportedAlgorithmMessage } from './key-checks.ts';
-import { pgpEd448SelfSignaturesMax, pgpPacketBytesMax, pgpPacketsMax, pgpSelfSignaturesMax } from './limits.ts';
+
+/**
+ * Maximum self-signatures in an OpenPGP key. Limits the time spent verifying them. A key needs one per user ID and one
+ * per subkey.
+ */
+const pgpSelfSignaturesMax = 32;
+/** Maximum self-signatures in an Ed448 OpenPGP key. OpenPGP.js verifies these in JavaScript, about ten times slower. */
+const pgpEd448SelfSignaturesMax = 4;
+/** Maximum packets in an OpenPGP key, including third-party certifications, which are parsed but not verified. */
+const pgpPacketsMax = 512;
+/** Maximum size of an OpenPGP key or signature packet. An RSA-8192 subkey binding has about 2,200 bytes. */
+const pgpPacketBytesMax = 4096;
 
 // OpenPGP packet tags and public key algorithm IDs (RFC 9580, sections 5 and 9.1).
 const tags = { signature: 2, secretKey: 5, publicKey: 6, subkey: 14 };

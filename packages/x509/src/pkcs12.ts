@@ -1,9 +1,11 @@
 // Encodes PKCS #12 key stores (RFC 7292) for Java and Windows, and certificate-only PKCS #7 bundles.
 import { createHash, createHmac, pbkdf2Sync, randomBytes } from 'node:crypto';
 import { type Der, derNull, encode, tagExplicit, integer, octetString, sequence, buildTaggedValue } from './der.ts';
-import { pkcs12MacIterations } from './limits.ts';
 import * as oids from './oids.ts';
 import { loadStoredPrivateKey } from './stored-key.ts';
+
+/** Iterations for deriving the PKCS #12 MAC key. This is OpenSSL's default and takes about a millisecond. */
+const pkcs12MacIterations = 2048;
 
 export interface KeyStoreContent {
   /** The leaf's private key. Without it, the file is a trust store. */

@@ -1,6 +1,9 @@
 // Generates, parses and formats certificate serial numbers.
 import { fieldError } from '@lockstep/contract/errors';
-import { serialNumberBytes, serialNumberTextLengthMax } from './limits.ts';
+import { serialNumberTextLengthMax } from './limits.ts';
+
+/** Size of a serial number, the maximum in RFC 5280 §4.1.2.2. The top two bits are fixed, leaving 158 random bits. */
+const serialNumberBytes = 20;
 
 /**
  * Parses a serial number, with optional colon or hyphen separators, into lowercase hex. Throws `invalid-input` if it is

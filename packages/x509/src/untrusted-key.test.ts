@@ -8,7 +8,6 @@ import {
   ed25519IdentityPointSpki,
   buildLargeOddInteger,
 } from './hostile-keys.fixture.ts';
-import { pemBlocksMax } from './limits.ts';
 import { ecPublicKey, ed25519, p256 } from './oids.ts';
 import { encodePem } from '@lockstep/contract/pem';
 import { rsaAlgorithm } from './public-key.ts';
@@ -20,6 +19,7 @@ import {
   parseUntrustedCertificates,
   parseUntrustedPrivateKey,
   parseUntrustedPublicKey,
+  pemBlocksMax,
 } from './untrusted-key.ts';
 
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 });

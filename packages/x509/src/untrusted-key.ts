@@ -14,7 +14,7 @@ import {
   checkSpki,
   unsupportedAlgorithmMessage,
 } from './key-checks.ts';
-import { certificateBytesMax, clientChainPemBlocksMax, pemBlocksMax } from './limits.ts';
+import { certificateBytesMax } from './limits.ts';
 import { encodePem, isCertificateLabel, type PemBlock, parsePemBlocks } from '@lockstep/contract/pem';
 import { isPrivateKeyConsistent } from './key-consistency.ts';
 
@@ -23,6 +23,16 @@ export { caBundleLengthMax } from './limits.ts';
 // Key checks for the formats that node:crypto does not parse: SSH and OpenPGP.
 export { checkEdwardsPoint, checkRsaKeyComponents } from './key-checks.ts';
 export { checkPgpKey } from './pgp-key-checks.ts';
+
+/**
+ * Maximum PEM blocks in one field. Mozilla's root store has about 150, and OpenSSL parses each in under a millisecond.
+ */
+export const pemBlocksMax = 320;
+/**
+ * Maximum PEM blocks in a TLS client's certificate chain or key. The limit is low because these blocks are parsed in
+ * the same step as the CA bundle, which alone can take 100 ms.
+ */
+const clientChainPemBlocksMax = 16;
 
 /** PEM text, DER, or a JSON Web Key. */
 export type EncodedKey = string | Uint8Array | { readonly jwk: { readonly [name: string]: unknown } };

@@ -18,7 +18,7 @@ import {
   utf8String,
   buildTaggedValue,
 } from './der.ts';
-import { csrBytesMax, namesPerCertificateMax, subjectAttributesMax } from './limits.ts';
+import { csrBytesMax, namesPerCertificateMax } from './limits.ts';
 import * as oids from './oids.ts';
 import { encodePem } from '@lockstep/contract/pem';
 import {
@@ -31,7 +31,7 @@ import {
   type TestKeyPair,
   generateTestKeyPair,
 } from './csr.fixture.ts';
-import { verifyCsr, verifyCsrDer } from './verify-csr.ts';
+import { verifyCsr, verifyCsrDer, subjectAttributesMax } from './verify-csr.ts';
 
 let key: TestKeyPair;
 let other: TestKeyPair;

@@ -5,12 +5,15 @@ import { DerReader } from './der-reader.ts';
 import { decodeOid } from './der.ts';
 import type { RawExtension } from './extensions.ts';
 import { type OtherName, unmapIpv4 } from './general-names.ts';
-import { csrBytesMax, namesPerCertificateMax, subjectAttributesMax } from './limits.ts';
+import { csrBytesMax, namesPerCertificateMax } from './limits.ts';
 import * as oids from './oids.ts';
 import { decodePem } from '@lockstep/contract/pem';
 import { importPublicKey, type PublicKey, readPublicKey } from './public-key.ts';
 import { findCsrSignatureAlgorithm, verifySignature } from './sign-der.ts';
 import { decodeAsn1String } from './asn1-string.ts';
+
+/** Maximum attributes in a CSR's subject. Enough for every known attribute type. */
+export const subjectAttributesMax = 64;
 
 const field = 'csr';
 

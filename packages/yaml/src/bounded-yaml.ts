@@ -17,8 +17,21 @@ import {
   type YAMLMap,
   type YAMLSeq,
 } from 'yaml';
-import { yamlAliasedLengthMax, yamlDepthMax, yamlNodeLength, yamlTokensMax } from './limits.ts';
 import { findExceededLimit } from './text-limits.ts';
+
+/** Maximum nesting of YAML, with its aliases expanded. A secret in a cluster file can have 64 levels of its own. */
+const yamlDepthMax = 128;
+/** Number of characters that each YAML node counts as, in addition to its text, so that empty nodes are limited too. */
+const yamlNodeLength = 8;
+/**
+ * Default maximum of the characters that aliases add to a document. A thousand workloads can share 8 KiB of settings.
+ */
+const yamlAliasedLengthMax = 8 * 1024 * 1024;
+/**
+ * Maximum number of keys, values, punctuation marks, comments and line ends. A line such as `ttl: 1h` has four. Each
+ * takes some hundred bytes of memory while the document is parsed.
+ */
+const yamlTokensMax = 2_000_000;
 
 export interface YamlOptions {
   /** With `failsafe`, every scalar is text. */

@@ -1,6 +1,10 @@
 // Checks the size of YAML text before it is parsed. No token is kept, so a refusal needs little memory.
 import { CST, Lexer } from 'yaml';
-import { yamlLinesMax, yamlScalarLengthMax } from './limits.ts';
+
+/** Maximum number of lines. Counting them refuses most oversized files sooner than counting tokens. */
+const yamlLinesMax = 500_000;
+/** Maximum length of one value as it is written, with its indentation. A node accepts no request of this size. */
+const yamlScalarLengthMax = 2_000_000;
 
 interface ExceededLimit {
   readonly problem: string;

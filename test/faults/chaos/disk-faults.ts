@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
-import { hungDiskElectionTimeouts } from '@lockstep/core/limits';
+import { hungDiskElectionTimeouts } from '@lockstep/core/disk/disk-stall';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { exitCodeDiskFailure } from '@lockstep/server/node/exit-codes';
 import type { ChaosHarness } from './chaos-harness.ts';

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
 import { dirname, join } from 'node:path';
 import { ChannelCredentials, Client, Metadata, type ServiceError } from '@grpc/grpc-js';
-import { unauthenticatedAuditLineBurstMax } from '@lockstep/audit/limits';
+import { unauthenticatedAuditLineBurstMax } from '@lockstep/audit/unauthenticated-limiter';
 import { verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { NodeConfig } from '@lockstep/server/node/config/config';

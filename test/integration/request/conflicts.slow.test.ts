@@ -28,8 +28,8 @@ import {
 } from '../../support/recorded-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { hashKey, type MountKey } from '@lockstep/server/apply/reservations';
-import { reservationLifetimeMs, reservationsPerTenantMax } from '@lockstep/server/limits';
+import { hashKey, type MountKey, reservationsPerTenantMax } from '@lockstep/server/apply/reservations';
+import { reservationLifetimeMs } from '@lockstep/server/limits';
 
 type Data = NonNullable<RecordedRequest['data']>;
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { grpcStatusMessageBytesMax } from '@lockstep/server/listeners/limits';
+import { grpcStatusMessageBytesMax } from '@lockstep/server/listeners/grpc/grpc-error';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 

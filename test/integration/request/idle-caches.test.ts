@@ -2,7 +2,7 @@ import { NamespaceId, TimeMs } from '@lockstep/contract/ids';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { ResultCache } from '@lockstep/server/features/workloads/delivery/result-cache';
 import { createRequesterCall } from '@lockstep/server/request/nested-requests';
-import { cacheEvictionIntervalMs } from '@lockstep/server/limits';
+import { cacheEvictionIntervalMs } from '@lockstep/server/request/runtime/runtime';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { assert, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';

@@ -1,5 +1,5 @@
 import { generateKeyPairSync, sign } from 'node:crypto';
-import { pendingLoginsPerEntityMax } from '@lockstep/auth/identity/mfa/limits';
+import { pendingLoginsPerEntityMax } from '@lockstep/auth/identity/mfa/apply';
 import type { Reply } from '@lockstep/contract/engine';
 import { MountId } from '@lockstep/contract/ids';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { ChannelCredentials, Client, Metadata } from '@grpc/grpc-js';
-import { pendingLoginsPerEntityMax, pendingLoginTtlMs } from '@lockstep/auth/identity/mfa/limits';
+import { pendingLoginTtlMs } from '@lockstep/auth/identity/mfa/pending-login';
+import { pendingLoginsPerEntityMax } from '@lockstep/auth/identity/mfa/apply';
 import { getServiceDefinition, loadProtos } from '@lockstep/server/listeners/grpc/protos';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { TestNode } from '../../support/cluster/test-node.ts';

@@ -1,14 +1,9 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { TimeMs } from '@lockstep/contract/ids';
 import { afterAll, assert, expect, test } from 'vitest';
-import {
-  requestDeadlineMs,
-  slowWorkerTaskQueueMax,
-  workerTaskQueueMax,
-  workerThreadsMax,
-} from '@lockstep/server/limits';
+import { requestDeadlineMs, slowWorkerTaskQueueMax, workerTaskQueueMax } from '@lockstep/server/limits';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
-import { WorkerPool } from '@lockstep/server/offload/worker-pool';
+import { WorkerPool, workerThreadsMax } from '@lockstep/server/offload/worker-pool';
 import { resolveMount } from '@lockstep/server/request/routing/resolve-mount';
 import { integer, sequence } from '@lockstep/x509/der';
 import { loadSigningKey, selectSignatureAlgorithm, signDer } from '@lockstep/x509/sign-der';

@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { generateRootRequestsPerMinute } from '@lockstep/server/limits';
+import { generateRootRequestsPerMinute } from '@lockstep/server/node/routes/authorize-node-request';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 

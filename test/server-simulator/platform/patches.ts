@@ -32,7 +32,7 @@ patchSources([
   { module: '/server/src/limits.ts', from: '20 * applyWorkPerMs', to: '200' },
   // A run is too short for the real interval, and evictions must occur during deliveries and faults.
   {
-    module: '/server/src/limits.ts',
+    module: '/server/src/request/runtime/runtime.ts',
     from: 'cacheEvictionIntervalMs: number = 10 * 60_000',
     to: 'cacheEvictionIntervalMs = 15_000',
   },
@@ -48,15 +48,23 @@ patchSources([
     to: `'${import.meta.resolve('./memory-rocksdb.ts')}'`,
   },
   // The first scrub starts early, so that it meets restores, seals and key rotations.
-  { module: '/storage/src/limits.ts', from: 'scrubInitialDelayMs = 600_000', to: 'scrubInitialDelayMs = 10_000' },
+  {
+    module: '/storage/src/state-scrubber.ts',
+    from: 'scrubInitialDelayMs = 600_000',
+    to: 'scrubInitialDelayMs = 10_000',
+  },
   // Ordinary entries keep only the hashes of some replaced values. The scrub and the comparison of digests check those.
   {
-    module: '/storage/src/limits.ts',
-    from: 'retainedValueBytesMax: number = 8 * MiB',
+    module: '/storage/src/previous-values.ts',
+    from: 'retainedValueBytesMax: number = 8 * 1024 * 1024',
     to: 'retainedValueBytesMax = 2048',
   },
   // Rewraps take seconds, so that they meet faults.
-  { module: '/server/src/limits.ts', from: 'rewrapCheckIntervalMs = 60_000', to: 'rewrapCheckIntervalMs = 500' },
+  {
+    module: '/server/src/features/cluster/seals/rewrap.ts',
+    from: 'rewrapCheckIntervalMs = 60_000',
+    to: 'rewrapCheckIntervalMs = 500',
+  },
   // These metrics start real timers, which would outlive a crashed node.
   { module: '/metrics/metrics.ts', from: 'collectDefaultMetrics({', to: 'void ({' },
   // A password hash would otherwise cost as much CPU time as 20 requests.

@@ -8,9 +8,15 @@ import { listenInDirectory } from '../listen-in-directory.ts';
 import type { AgentContext } from '../workload/context.ts';
 import type { ApiProxySpec } from '../workload/options.ts';
 import { formatRefusal, type Upstream } from './forward-request.ts';
-import { connectionsMax, unverifiedConnectionsMax } from './limits.ts';
 import { createProxyServer } from './proxy-server.ts';
 import { deny } from './request-rules.ts';
+
+/** Maximum connections of the workload, on its socket and port together. */
+const connectionsMax = 128;
+/**
+ * Maximum connections to the port whose user is not known yet. Any local user can open them, so they count separately.
+ */
+const unverifiedConnectionsMax = 128;
 
 export interface ApiProxyOptions extends ApiProxySpec, Pick<Upstream, 'session'> {
   /** The workload's directory. Whoever can enter it can use the socket. */

@@ -2,8 +2,11 @@ import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
 import type { HttpRelay, RelayedResponse } from '@lockstep/client/http-relay';
 import { RequestError } from '@lockstep/client/request-error';
 import type { HostSession } from '../workload/options.ts';
-import { requestDeadlineMs, responseBytesMax } from './limits.ts';
+import { responseBytesMax } from './limits.ts';
 import { findTokenRefusal, type Refusal, type RequestHead } from './request-rules.ts';
+
+/** Time limit for the cluster's response, including failover. */
+const requestDeadlineMs = 30_000;
 
 export interface Upstream {
   readonly relay: HttpRelay;

@@ -11,8 +11,17 @@ import {
 import { InputPacer } from '../socket/input-pacer.ts';
 import { connectionChargeBytes } from '../socket/limits.ts';
 import { formatRefusal, forwardRequest, type ProxyResponse, type Upstream } from './forward-request.ts';
-import { activeRequestsMax, bodyBytesMax, bodyChunksMax, idleTimeoutMs, requestChargeBytes } from './limits.ts';
+import { activeRequestsMax } from './limits.ts';
 import { findRefusal } from './request-rules.ts';
+
+/** Maximum size of a request's body, as on a node. */
+const bodyBytesMax = 1.5 * 1024 * 1024;
+/** Maximum pieces in which a body arrives. Each takes memory, however small it is. */
+const bodyChunksMax = 16 * 1024;
+/** Charge for a request, in bytes of input: fewer than 1,000 requests each second. */
+const requestChargeBytes = 1024;
+/** Time after which a connection without traffic is closed. It exceeds Go's 90 seconds, so that clients close first. */
+const idleTimeoutMs = 120_000;
 
 /** Runs `work` in its turn, unless `signal` aborts first. */
 type Admit = (signal: AbortSignal, work: () => Promise<void>) => Promise<void>;

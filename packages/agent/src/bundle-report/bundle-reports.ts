@@ -5,13 +5,19 @@ import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { RequestError } from '@lockstep/client/request-error';
 import type { Log } from '../workload/item-health.ts';
 import type { Requester } from '../workload/options.ts';
-import {
-  firstConfirmationWaitMsMax,
-  reportDelayMsMax,
-  reporterNameLengthMax,
-  reportIntervalMs,
-  withdrawalDeadlineMs,
-} from './limits.ts';
+
+/**
+ * A changed report is sent after a random delay of up to this, so that one report covers all workloads of a machine.
+ */
+const reportDelayMsMax = 2_000;
+/** Time that a new workload has to load its bundle, before it is reported as holding none. */
+const firstConfirmationWaitMsMax = 30_000;
+/** Average interval at which a report is repeated. The cluster forgets a reporter after a day. */
+const reportIntervalMs = 3_600_000;
+/** Time that stopping a workload waits for the withdrawal of its report, which otherwise expires. */
+const withdrawalDeadlineMs = 2_000;
+/** The cluster's maximum length of a reporter's name. */
+const reporterNameLengthMax = 253;
 
 /** Sequence numbers of trust bundles, by the path at which they are reported, such as `pki/trust-bundle/report`. */
 export type BundleSequences = ReadonlyMap<string, number>;

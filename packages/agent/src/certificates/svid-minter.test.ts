@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
-import { svidBatchDelayMs } from '../workload/limits.ts';
 import type { Requester } from '../workload/options.ts';
-import { StepQueue } from '../workload/step-queue.ts';
+import { StepQueue, svidBatchDelayMs } from '../workload/step-queue.ts';
 import { SvidMinter } from './svid-minter.ts';
 
 it('sends one request for workloads that adopt a new bundle in slow steps', async () => {

@@ -3,12 +3,14 @@ import type { JsonObject } from '@lockstep/client/client';
 import { resolveUndefinedOnAbort } from '@lockstep/client/waits';
 import { requireText } from '@lockstep/client/rotation/responses';
 import { Secret } from '@lockstep/contract/secret';
-import { svidBatchSizeMax } from '../workload/limits.ts';
 import type { Requester, SpiffeSpec } from '../workload/options.ts';
 import { isRefusedAs, sendRequest } from '../workload/send-request.ts';
 import type { StepQueue } from '../workload/step-queue.ts';
 import { RenewalSchedule } from './renewal-schedule.ts';
 import type { WorkloadCertificate } from './renewed-certificate.ts';
+
+/** The SPIFFE engine's maximum batch. */
+const svidBatchSizeMax = 100;
 
 interface PendingMint {
   readonly request: JsonObject;

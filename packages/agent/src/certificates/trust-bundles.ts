@@ -12,9 +12,11 @@ import {
 import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import type { PollSchedule } from '../changes/poll-schedule.ts';
 import { ItemHealth } from '../workload/item-health.ts';
-import { bundleRootsLengthMax } from '../workload/limits.ts';
 import type { Requester } from '../workload/options.ts';
 import { sendRequest } from '../workload/send-request.ts';
+
+/** Maximum size of a mount's roots in PEM, which fits Mozilla's root store. A pod's author chooses the mount. */
+const bundleRootsLengthMax = 256 * 1024;
 
 export interface MountBundle extends TrustBundle {
   readonly sequence: number;

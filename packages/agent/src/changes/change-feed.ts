@@ -14,12 +14,27 @@ import { resolveUndefinedOnAbort } from '@lockstep/client/waits';
 import { pickRenewalDelayMs, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import type { WatchChanges } from '../sources/source.ts';
 import type { Log } from '../workload/item-health.ts';
-import {
-  fallbackSubscriptionMsMax,
-  notificationDelayMsMax,
-  refusedSubscriptionDelayMs,
-  resubscribeDelayMsMax,
-} from './limits.ts';
+
+/**
+ * A change is announced after a random delay of up to this, so that a fleet does not read the secret at the same
+ * moment.
+ */
+const notificationDelayMsMax = 2_000;
+/**
+ * A subscription that has ended resumes after a random delay of up to this, so that a node's subscribers return apart.
+ * Detecting a sick node takes about 7 s, and a change must still arrive within 15 s.
+ */
+const resubscribeDelayMsMax = 2_500;
+/**
+ * Average delay after a policy or a limit has refused a subscription.
+ * Each attempt costs a TLS handshake and an audit line.
+ */
+const refusedSubscriptionDelayMs = 15 * 60_000;
+/**
+ * Lifetime of a subscription in another region. The agent then resumes on the node that has its requests, without
+ * missing an event.
+ */
+const fallbackSubscriptionMsMax = 300_000;
 
 type Connection = HttpClientOptions & { readonly endpoints: EndpointPool };
 type Subscriber = Pick<AuthenticatedClient, 'getToken' | 'getTokenSignal'>;

@@ -1,5 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import { debounceMsMax, debounceMsMin, quietPeriodMs } from './limits.ts';
+import { debounceMsMax, quietPeriodMs } from './limits.ts';
+
+/** A shorter rest of a quiet period is ignored, because a timer can fire early. */
+const debounceMsMin = 20;
 
 /** One wait for the end of a series of writes, such as those of a user name and its password. */
 export class Debounce {

@@ -6,8 +6,10 @@ import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { type Revalidation, revalidatedItemsMax } from '@lockstep/reports/revalidation';
 import { refreshIntervalsPerTokenCheck } from '../workload/limits.ts';
 import type { Requester } from '../workload/options.ts';
-import { refusedRevalidationDelayMs } from './limits.ts';
 import type { PollSchedule } from './poll-schedule.ts';
+
+/** Time for which workloads poll by themselves after the cluster has refused `sys/revalidate`. */
+const refusedRevalidationDelayMs = 15 * 60_000;
 
 /** A session whose token holds items. */
 export interface Holder {

@@ -4,7 +4,13 @@ import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { waitAtMost } from '@lockstep/client/waits';
 import type { Source, UnleasedValue } from '../sources/source.ts';
 import { Debounce } from './debounce.ts';
-import { debounceMsMax, quietPeriodMs, rereadWaitMsMax } from './limits.ts';
+import { debounceMsMax, quietPeriodMs } from './limits.ts';
+
+/**
+ * Time that the start of a program waits for its secrets to be read again.
+ * During an outage, it starts with the known values.
+ */
+const rereadWaitMsMax = 1_000;
 
 type Sources = ReadonlyMap<string, Pick<Source, 'path' | 'storedValue' | 'reread'>>;
 

@@ -3,7 +3,9 @@ import { execFile } from 'node:child_process';
 import { lstatSync, mkdirSync, rmdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
-import { mountTimeoutMs } from './limits.ts';
+
+/** Deadline of `mount` and `umount`. */
+const mountTimeoutMs = 30_000;
 
 /** Returns the ID of the file system that is mounted at `path`, or undefined if `path` is in its parent's. */
 export function findMountedDevice(path: string): number | undefined {

@@ -8,12 +8,14 @@ import { StatusError, toStatus } from '../grpc-methods.ts';
 import { workloadsPerAgentMax } from '../limits.ts';
 import type { AgentContext } from '../workload/context.ts';
 import { createLoggedHealth, type ItemHealth } from '../workload/item-health.ts';
-import { volumesPerPodMax } from './limits.ts';
 import type { PublishRequest } from './messages.ts';
 import { findMountedDevice, removeMount } from './mounts.ts';
 import { PodVolume } from './pod-volume.ts';
 import { parseVolumeAttributes } from './volume-attributes.ts';
 import { type DriverSettings, parseTargetPath, parseVolumeRequest, type VolumeRequest } from './volume-request.ts';
+
+/** Maximum volumes of one pod, so that it cannot use up the node's. */
+const volumesPerPodMax = 8;
 
 /**
  * The volumes of one node. The mount table is the only record of whether a volume is in use, so a crash at any step

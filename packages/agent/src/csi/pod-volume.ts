@@ -17,11 +17,23 @@ import type { ServiceSpec, Workload, WorkloadStatus } from '../workload/options.
 import { StateFile } from '../workload/state-file.ts';
 import { startWorkload } from '../workload/workload.ts';
 import { revokeWorkload } from '../workload/workload-state.ts';
-import { firstDeliveryPollMs, firstDeliveryTimeoutMs, volumeBytesMax } from './limits.ts';
 import { bindDirectory, findMountedDevice, mountTmpfs, removeMount } from './mounts.ts';
 import { expandPodVariables } from './pod-variables.ts';
 import type { DriverSettings, VolumeRequest } from './volume-request.ts';
 import type { VolumeSpec } from './volume-attributes.ts';
+
+/**
+ * Size of a volume's file system, which holds its state and two generations of files.
+ * The driver is charged for its memory.
+ */
+const volumeBytesMax = 32 * 1024 * 1024;
+/**
+ * Time for a volume's first files. The kubelet waits for two minutes, and then cannot tell whether the volume is
+ * mounted.
+ */
+const firstDeliveryTimeoutMs = 60_000;
+/** Interval between checks for a failure of the first delivery. */
+const firstDeliveryPollMs = 100;
 
 type SavedRequest = Omit<VolumeRequest, 'token'> & { readonly token: string };
 

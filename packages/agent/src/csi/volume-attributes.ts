@@ -8,8 +8,14 @@ import { StatusError } from '../grpc-methods.ts';
 import { getLoginRole } from '../service/read-definition.ts';
 import type { ServiceSpec, SpiffeSpec, WorkloadSpec } from '../workload/options.ts';
 import { workloadNamePattern, workloadNameRule } from '../workload/workload-name.ts';
-import { attributeBytesMax, filesAliasedLengthMax, filesAttributeBytesMax } from './limits.ts';
 import type { DriverSettings, VolumeRequest } from './volume-request.ts';
+
+/** Maximum size of the attribute `files`. */
+const filesAttributeBytesMax = 16 * 1024;
+/** Maximum number of characters that YAML aliases add to that attribute. */
+const filesAliasedLengthMax = 128 * 1024;
+/** Maximum size of any other attribute. Each is a name, a path or a Boolean. */
+const attributeBytesMax = 1_024;
 
 type TokenDelivery = Pick<WorkloadSpec, 'hasTokenFile' | 'apiProxy'>;
 

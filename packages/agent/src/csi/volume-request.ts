@@ -3,8 +3,10 @@ import { status } from '@grpc/grpc-js';
 import { Secret } from '@lockstep/contract/secret';
 import { decodeJwt } from 'jose';
 import { StatusError } from '../grpc-methods.ts';
-import { groupIdMax } from './limits.ts';
 import type { PublishRequest } from './messages.ts';
+
+/** Maximum `fsGroup`, as in Kubernetes. */
+const groupIdMax = 2 ** 31 - 1;
 
 export interface DriverSettings {
   /** The name of the CSIDriver object. */

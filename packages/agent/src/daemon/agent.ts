@@ -19,9 +19,15 @@ import { startWorkload } from '../workload/workload.ts';
 import { callAgent, DirectoryLockedError, lockDirectory } from './control-socket.ts';
 import { HostLogin, identifyEnrollment } from './host-login.ts';
 import { type HostReports, startHostReports } from './host-report.ts';
-import { controlPollIntervalMs, stopTimeoutMs } from './limits.ts';
+import { controlPollIntervalMs } from './limits.ts';
 import { type AgentStatus, serveMetrics } from './metrics.ts';
 import { cleanUpRemovedWorkloads, getWorkloadStateDirectory } from './removed-workloads.ts';
+
+/**
+ * Time that `revoke` waits for a running agent to stop. The agent finishes its requests first, which takes longest in
+ * an outage.
+ */
+const stopTimeoutMs = 90_000;
 
 export type AgentEnvironment = Pick<
   AgentContextOptions,

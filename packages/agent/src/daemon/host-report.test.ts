@@ -3,8 +3,7 @@ import { openSession } from '../login/session.ts';
 import { DeliveryClient } from '../service/delivery-client.ts';
 import { openAgentContext } from '../workload/context.ts';
 import { createLoggedHealth } from '../workload/item-health.ts';
-import { createReportSender, startHostReports } from './host-report.ts';
-import { hostReportBurst } from './limits.ts';
+import { createReportSender, startHostReports, hostReportBurst } from './host-report.ts';
 
 it.each([
   { writeSeconds: 3, expected: ['3'] },

@@ -8,19 +8,36 @@ import type { AgentContext } from '../workload/context.ts';
 import type { ItemHealth } from '../workload/item-health.ts';
 import type { HostSession } from '../workload/options.ts';
 import { combineStartRequests } from './host-start.ts';
-import {
-  busyReportCheckIntervalMs,
-  busyReportWaitMsMax,
-  firstErrorReportWaitMsMax,
-  hostReportBurst,
-  hostReportCheckIntervalMs,
-  hostReportDelayMs,
-  hostReportIntervalMs,
-  hostReportToleranceMs,
-  lastReportTimeoutMs,
-  reportedErrorLengthMax,
-  urgentHostReportIntervalMs,
-} from './limits.ts';
+
+/** Longest interval between an enrolled host's reports while nothing changes. */
+const hostReportIntervalMs = 60_000;
+/** Changed reports that are sent at once. Further ones wait for that interval. */
+export const hostReportBurst = 8;
+/**
+ * A further report waits only this long if a service's versions or readiness have changed.
+ * The server accepts that rate.
+ */
+const urgentHostReportIntervalMs = 30_000;
+/**
+ * Time after the agent's start for which a service's error is not reported, while other services are still starting.
+ */
+const firstErrorReportWaitMsMax = 15_000;
+/** Delay between a service's change and the report, so that one report covers the changes that happen together. */
+const hostReportDelayMs = 500;
+/**
+ * Longest further delay while workloads write their files. A slow host would otherwise report each service by itself.
+ */
+const busyReportWaitMsMax = 10_000;
+/** Interval between the checks whether those writes have ended. */
+const busyReportCheckIntervalMs = 100;
+/** Interval between the checks of a report while it is held back, or while a service is failing or not ready. */
+const hostReportCheckIntervalMs = 5_000;
+/** A timer can fire early, so a report counts as due this long before its time. */
+const hostReportToleranceMs = 100;
+/** Length of an error in a host's report. The server keeps no more. */
+const reportedErrorLengthMax = 400;
+/** Time limit for the report that the agent has stopped, so that an outage does not delay a shutdown. */
+const lastReportTimeoutMs = 2_000;
 
 /** Sends a report, and returns the error with which the cluster has refused it, if any. */
 type WriteReport = (report: JsonObject, signal: AbortSignal) => Promise<DeliveryError | undefined>;

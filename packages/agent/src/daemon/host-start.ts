@@ -2,7 +2,14 @@ import { spiffeMount } from '@lockstep/service/names';
 import type { BundleSubscription } from '../certificates/trust-bundles.ts';
 import type { AgentContext } from '../workload/context.ts';
 import type { HostSession } from '../workload/options.ts';
-import { earlyBundleLifetimeMs, hostStartMsMax } from './limits.ts';
+
+/** Time for which minor requests wait for a host's first report. It covers the start of a large fleet. */
+const hostStartMsMax = 300_000;
+/**
+ * Time for which a trust bundle is kept before a service uses it.
+ * It ends before the first poll of the default interval.
+ */
+const earlyBundleLifetimeMs = 45_000;
 
 /**
  * Lets the minor requests of an enrolled host's start share the batches that the host sends anyway. The SPIFFE trust

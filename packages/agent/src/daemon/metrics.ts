@@ -2,7 +2,13 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { ItemStatus, WorkloadStatus } from '../workload/options.ts';
-import { controlTimeoutMs, metricsCacheMs, metricsConnectionsMax } from './limits.ts';
+import { controlTimeoutMs, metricsConnectionsMax } from './limits.ts';
+
+/**
+ * Time for which the metrics are reused. One read from a socket can hold thousands of requests, which would block
+ * renewals.
+ */
+const metricsCacheMs = 1_000;
 
 export interface AgentStatus {
   /** What belongs to the agent itself: `login`, `configuration` and `revocation`. */

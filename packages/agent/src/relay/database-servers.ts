@@ -12,8 +12,10 @@ import { FailoverHostList } from '@lockstep/database-connection/host-list';
 import { parseTlsMode, type TlsMode } from '@lockstep/database-connection/tls-mode';
 import { mayCarryPassword } from '@lockstep/net/password-rule';
 import { SecureContextCache } from '@lockstep/net/tls-options';
-import { keepAliveDelayMs } from './limits.ts';
 import { DatabaseRefusal } from './protocol.ts';
+
+/** Idle time before TCP probes the database. A client's own probes reach only the relay. */
+const keepAliveDelayMs = 60_000;
 
 /** The servers of a database, and the rules for connecting to them. All of it comes from the cluster. */
 export class DatabaseServers {

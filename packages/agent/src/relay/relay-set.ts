@@ -6,9 +6,11 @@ import type { Mapping } from '@lockstep/service/delivery/file-spec';
 import { MappingError } from '../run/mappings.ts';
 import type { RelayAddress } from './address.ts';
 import type { RelayContext } from './context.ts';
-import { generatedPasswordBytes } from './limits.ts';
 import type { Relay } from './relay.ts';
 import type { RelayStatus } from './status.ts';
+
+/** Random bytes in a relay's own password. */
+const generatedPasswordBytes = 16;
 
 export interface RelaySetOptions {
   /** The port of the first relay. Each further one has the next port. By default, each has a free one. */

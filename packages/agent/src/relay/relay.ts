@@ -14,11 +14,18 @@ import { DynamicRole } from './accounts/dynamic-role.ts';
 import { StaticRole } from './accounts/static-role.ts';
 import type { RelayAddress } from './address.ts';
 import type { RelayContext } from './context.ts';
-import { loginRetryDelayMs, loginTimeoutMs, replicationLagMsMax, unauthenticatedClientsMax } from './limits.ts';
+import { loginTimeoutMs } from './limits.ts';
 import { createMysqlProtocol } from './mysql/mysql-protocol.ts';
 import { createPostgresqlProtocol } from './postgresql/postgresql-protocol.ts';
 import { type AuthenticatedClient, DatabaseRefusal, type Protocol } from './protocol.ts';
 import type { RelayCounters, RelayStatus } from './status.ts';
+
+/** Time after an account's creation for which a refused login is repeated, because a replica may still lack it. */
+const replicationLagMsMax = 3_000;
+/** Delay before such a login is repeated. */
+const loginRetryDelayMs = 250;
+/** Maximum clients that have not yet sent the password. A further one closes the oldest. */
+const unauthenticatedClientsMax = 1_024;
 
 export interface RelayOptions {
   /** The credentials of a dynamic or static database role, such as `database/creds/shop`. */

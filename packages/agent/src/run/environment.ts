@@ -10,12 +10,14 @@ import { formatEnvFile } from '../format/env-file.ts';
 import { FormatError, toVariables, toVariableValue, type Variable } from '../format/variables.ts';
 import { type RelayAddress, revealAddressFields, revealUrl } from '../relay/address.ts';
 import type { Environment } from './inheritance.ts';
-import { variableBytesMax } from './limits.ts';
 import { MappingError } from './mappings.ts';
 import type { Mapping } from '@lockstep/service/delivery/file-spec';
 import { listPaths, listSuppliers } from '@lockstep/service/delivery/variables';
 import { TemplateError } from '@lockstep/service/delivery/template-error';
 import { Budget, renderTemplate } from '../templates/render-template.ts';
+
+/** Maximum size of `NAME=value`. Linux refuses to start a program with a longer variable (MAX_ARG_STRLEN). */
+const variableBytesMax = 128 * 1_024 - 1;
 
 type GetFields = (path: string) => JsonObject;
 

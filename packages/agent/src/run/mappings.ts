@@ -1,8 +1,10 @@
 import { variableNamePattern } from '@lockstep/service/delivery/shell-syntax';
-import { mappingsPerFileMax } from './limits.ts';
 import type { Mapping, TemplateFormat } from '@lockstep/service/delivery/file-spec';
 import { parseTemplate } from '@lockstep/service/delivery/parse-template';
 import { TemplateError } from '@lockstep/service/delivery/template-error';
+
+/** Maximum mappings in a file, which may come from an untrusted repository. Each can cause a request. */
+const mappingsPerFileMax = 1_000;
 
 /** A mapping is malformed, or does not fit its secret. The message contains no value. */
 export class MappingError extends Error {}

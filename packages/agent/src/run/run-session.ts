@@ -6,7 +6,11 @@ import { Secret } from '@lockstep/contract/secret';
 import type { LoginMethod } from '../login/login-methods.ts';
 import { openSession, type Session } from '../login/session.ts';
 import type { Source, SourceClient } from '../sources/source.ts';
-import { credentialCheckIntervalMsDefault, credentialCheckIntervalMsMin } from './limits.ts';
+
+/** Interval between checks of whether the token was revoked. With restarts, the poll interval applies instead. */
+const credentialCheckIntervalMsDefault = 60_000;
+/** Interval between the checks of a token or lease that is past its expiry by the local clock. */
+const credentialCheckIntervalMsMin = 1_000;
 
 export interface RunSessionOptions {
   readonly connection: ClientOptions;

@@ -1,5 +1,7 @@
 import type { BackgroundError } from '@lockstep/client/rotation/refresh-loop';
-import { warningIntervalMs } from './limits.ts';
+
+/** A repeated failure is printed at most this often. */
+const warningIntervalMs = 60_000;
 
 /** Returns a function that logs a failure, unless it has recently logged one of the same action. */
 export function createWarner(log: (message: string) => void): (error: BackgroundError) => void {

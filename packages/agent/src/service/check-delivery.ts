@@ -3,7 +3,12 @@ import { describeError } from '../workload/item-health.ts';
 import type { HealthSpec, WorkloadOptions } from '../workload/options.ts';
 import { runReloadCommand } from '../workload/reload-command.ts';
 import type { StartedWorkload } from '../workload/workload.ts';
-import { deliveryPollIntervalMs, healthIntervalMs, healthSuccessesMin, trialDeliveryTimeoutMs } from './limits.ts';
+import { healthIntervalMs, trialDeliveryTimeoutMs } from './limits.ts';
+
+/** Interval between the tests whether that delivery has finished. */
+const deliveryPollIntervalMs = 50;
+/** Consecutive successes after which a trial has passed. */
+const healthSuccessesMin = 3;
 
 export interface DeliveryCheck extends Pick<WorkloadOptions, 'name' | 'directory'> {
   readonly health?: HealthSpec | undefined;

@@ -15,7 +15,17 @@ import {
 } from '@lockstep/reports/host-delivery';
 import type { Log } from '../workload/item-health.ts';
 import type { Requester } from '../workload/options.ts';
-import { carriedReportLengthMax, deliveryCollectionMs, retryAfterJitterMs, retryAfterMsMax } from './limits.ts';
+import { deliveryCollectionMs } from './limits.ts';
+
+/** Maximum `Retry-After` that the agent obeys. An overloaded node asks for no more. */
+const retryAfterMsMax = 180_000;
+/** `Retry-After` has whole seconds, so the hosts that get the same value spread over one second. */
+const retryAfterJitterMs = 1_000;
+/**
+ * Largest report, as JSON, that a delivery carries. An audit device can refuse a long line, which must not stop the
+ * services.
+ */
+const carriedReportLengthMax = 8 * 1024;
 
 /** One service's part of a response. */
 export interface ServiceResponse {

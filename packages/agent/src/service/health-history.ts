@@ -1,5 +1,12 @@
 import type { HealthState } from '../workload/options.ts';
-import { crashLoopPeriodMs, healthyAfterMs } from './limits.ts';
+
+/** Time for which a health command must pass before the service is healthy. */
+const healthyAfterMs = 10_000;
+/**
+ * A service that fails after passing for less than this time must then pass for all of it.
+ * That also limits its reports.
+ */
+const crashLoopPeriodMs = 60_000;
 
 /**
  * Derives a service's state from the results of its health command. A program in a crash loop passes between its

@@ -4,7 +4,13 @@ import type { HealthSpec, HealthState, ItemStatus } from '../workload/options.ts
 import { runReloadCommand } from '../workload/reload-command.ts';
 import type { DeliveryCheck } from './check-delivery.ts';
 import { HealthHistory } from './health-history.ts';
-import { healthIntervalMs, monitorIntervalMs } from './limits.ts';
+import { healthIntervalMs } from './limits.ts';
+
+/**
+ * Pause between later runs. It is shorter than `RestartSec` in the unit of `add-service`, so that each crash is
+ * noticed.
+ */
+const monitorIntervalMs = 4_000;
 
 interface HealthMonitorOptions extends DeliveryCheck {
   readonly health: HealthSpec;

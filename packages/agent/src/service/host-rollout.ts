@@ -5,8 +5,12 @@ import type { AgentContext } from '../workload/context.ts';
 import { createLoggedHealth, describeError, type ItemHealth } from '../workload/item-health.ts';
 import type { HostSession } from '../workload/options.ts';
 import { checkDelivery, type DeliveryCheck } from './check-delivery.ts';
-import { lostSourceCheckIntervalMs, trialErrorLengthMax } from './limits.ts';
 import { buildRevision, type HeldSecret, type Revision } from './held-secrets.ts';
+
+/** Length of the error that a failed trial reports. The server keeps no more. */
+const trialErrorLengthMax = 400;
+/** Interval between the tests whether a host can still run an earlier definition. They send no request. */
+const lostSourceCheckIntervalMs = 1_000;
 
 export interface HostRolloutOptions extends DeliveryCheck {
   readonly service: string;

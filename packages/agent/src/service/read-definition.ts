@@ -11,7 +11,9 @@ import { parseServiceVariables } from '@lockstep/service/delivery/parse-variable
 import { listPaths, listSuppliers } from '@lockstep/service/delivery/variables';
 import type { Requester, SpiffeSpec } from '../workload/options.ts';
 import { fetchResponse } from '../workload/send-request.ts';
-import { deliveryBytesMax } from './limits.ts';
+
+/** Maximum size of a definition's `delivery`, as JSON. Parsing it blocks the renewals of other workloads. */
+const deliveryBytesMax = 256 * 1024;
 
 /** The parts of `Service` in reports/service-reports.ts that a delivery uses. `delivery` is not checked yet. */
 export interface Definition {

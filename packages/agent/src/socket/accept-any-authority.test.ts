@@ -2,8 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { duplexPair } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
-import { acceptAnyAuthority } from './accept-any-authority.ts';
-import { frameBytesMax } from './limits.ts';
+import { acceptAnyAuthority, frameBytesMax } from './accept-any-authority.ts';
 
 const path = '/run/lockstep/socket';
 

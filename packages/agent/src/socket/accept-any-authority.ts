@@ -1,7 +1,14 @@
 // Some gRPC clients, such as java-spiffe, send a Unix socket's path as `:authority`. Go's server accepts that.
 // Node's resets the stream, because a path is not an authority (RFC 3986 §3.2), and it has no option to skip the check.
 import { Duplex } from 'node:stream';
-import { continuationFramesMax, frameBytesMax } from './limits.ts';
+
+/**
+ * Maximum payload of an HTTP/2 frame, which is the protocol's default, and size of a header block. gRPC's default
+ * allows 8 KiB of headers.
+ */
+export const frameBytesMax: number = 16 * 1024;
+/** Maximum CONTINUATION frames of a header block, as in nghttp2. Each one copies the block. */
+const continuationFramesMax = 8;
 
 // Frames (RFC 9113 §3.4, §4.1, §6.2 and §6.10).
 const prefaceBytes = 24;

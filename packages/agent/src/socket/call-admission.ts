@@ -7,8 +7,11 @@ import { type Server, status } from '@grpc/grpc-js';
 import { StatusError } from '../grpc-methods.ts';
 import { acceptAnyAuthority } from './accept-any-authority.ts';
 import type { InputPacer } from './input-pacer.ts';
-import { callsMax, messageChargeBytes } from './limits.ts';
+import { messageChargeBytes } from './limits.ts';
 import { workloadApiPrefix } from './messages.ts';
+
+/** Maximum open calls on all connections. An ended call counts until the client closes its stream. */
+export const callsMax = 256;
 
 type StreamHandler = (interceptors: readonly never[], stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void;
 

@@ -7,7 +7,15 @@ import { createLocalJWKSet, decodeJwt, decodeProtectedHeader, jwtVerify } from '
 import { createLruCache } from '@lockstep/net/lru-cache';
 import { StatusError, toStatus } from '../grpc-methods.ts';
 import { getTrustDomain, type IdentitySource, type SpiffeIdentity } from './identity.ts';
-import { jwtAudienceBytesMax, jwtAudienceSetsMax, jwtBytesMax, jwtRenewalWaitMs } from './limits.ts';
+
+/** Maximum sets of audiences whose JWT-SVID is cached, and separately whose minting is pending. */
+export const jwtAudienceSetsMax = 64;
+/** Maximum size of one request's audiences, as JSON. */
+const jwtAudienceBytesMax = 4096;
+/** Time that a request waits for a new JWT-SVID before it gets the previous one, if that is still valid. */
+const jwtRenewalWaitMs = 1_000;
+/** Maximum size of a JWT-SVID to validate. HTTP servers refuse larger headers. */
+const jwtBytesMax = 16 * 1024;
 
 /** The signature algorithms that JWT-SVID §2.1 allows. */
 const algorithms = ['RS', 'ES', 'PS'].flatMap((family) => [256, 384, 512].map((bits) => `${family}${bits}`));

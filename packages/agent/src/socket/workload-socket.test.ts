@@ -12,17 +12,11 @@ import { Secret } from '@lockstep/contract/secret';
 import { SignJWT } from 'jose';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { SpiffeIdentity } from './identity.ts';
-import {
-  callsMax,
-  connectionsMax,
-  inputBurstBytes,
-  inputBytesPerSecond,
-  jwtAudienceSetsMax,
-  requestBytesMax,
-  requestFieldsMax,
-} from './limits.ts';
+import { inputBurstBytes, inputBytesPerSecond } from './limits.ts';
+import { callsMax } from './call-admission.ts';
+import { jwtAudienceSetsMax } from './jwt-svids.ts';
 import { envoySecret, streamSecrets, workloadApi } from './messages.ts';
-import { openWorkloadSocket } from './workload-socket.ts';
+import { openWorkloadSocket, connectionsMax, requestBytesMax, requestFieldsMax } from './workload-socket.ts';
 
 const spiffeId = 'spiffe://example.org/web';
 const keys = {

@@ -9,16 +9,18 @@ import type { IdentitySource } from './identity.ts';
 import { IdentityFeed } from './identity-feed.ts';
 import { InputPacer } from './input-pacer.ts';
 import { JwtSvidCache } from './jwt-svids.ts';
-import {
-  connectionChargeBytes,
-  connectionsMax,
-  messageChargeBytes,
-  mintChargeBytes,
-  requestBytesMax,
-  requestFieldsMax,
-} from './limits.ts';
+import { connectionChargeBytes, messageChargeBytes } from './limits.ts';
 import { serveSecretDiscovery } from './secret-discovery.ts';
 import { serveWorkloadApi } from './workload-api.ts';
+
+/** Maximum connections. Each process of a workload may have one, and some servers fork a process for each core. */
+export const connectionsMax = 128;
+/** Maximum size of a request. Envoy's requests list its extensions, in about 60 KiB. */
+export const requestBytesMax: number = 256 * 1024;
+/** Maximum fields of a request. Decoding the 131,072 empty strings that fit in one would block the event loop. */
+export const requestFieldsMax = 256;
+/** Charge for a request to Lockstep: at most 16 each second. */
+const mintChargeBytes = 64 * 1024;
 
 export interface WorkloadSocketOptions extends IdentitySource {
   /** The workload's directory. Whoever can enter it can use the socket. */

@@ -1,7 +1,10 @@
 // Finds the lifetime of a credential that has no lease, such as an identity token or an SSH certificate.
 import type { JsonObject } from '@lockstep/client/client';
 import { pickRenewalDelayMs } from '@lockstep/client/rotation/refresh-loop';
-import { pollIntervalMsDefault, totpGraceMs } from './limits.ts';
+import { pollIntervalMsDefault } from './limits.ts';
+
+/** Time after its period for which a TOTP code counts as current. It covers the read of the next one. */
+const totpGraceMs = 5_000;
 
 /** In milliseconds since the Unix epoch, by the local clock. A value without these times is never replaced. */
 export interface Validity {

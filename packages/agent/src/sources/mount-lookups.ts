@@ -1,6 +1,8 @@
 import { resolveUndefinedOnAbort } from '@lockstep/client/waits';
-import { mountSharingMs } from './limits.ts';
 import { locateInKvMount, locateSecret, type SecretLocation } from './read-secret.ts';
+
+/** Time for which the lookup of a KV mount serves other secrets. It covers the start of a host's workloads. */
+const mountSharingMs = 10_000;
 
 /**
  * Lets the secrets that an agent opens together share one lookup of their KV mount, although their tokens differ.

@@ -1,8 +1,13 @@
 import type { Client, JsonObject, Outcome } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
 import { secretsBytesMax } from '../workload/limits.ts';
-import { folderEntriesMax } from './limits.ts';
 import { readSecret, refuse, type SecretLocation, type SecretResponse } from './read-secret.ts';
+
+/**
+ * Maximum secrets and subfolders below all folders of a workload.
+ * Each costs a request, and an audit line, at every refresh.
+ */
+const folderEntriesMax = 500;
 
 type Requester = Pick<Client, 'request'>;
 type ReadOptions = Parameters<typeof readSecret>[2] & { readonly folderCount?: number | undefined };

@@ -16,9 +16,12 @@ import type { Hold, OpenHold } from '../changes/revalidator.ts';
 import type { Session } from '../login/session.ts';
 import { findValidity, type Validity } from './issued-value.ts';
 import { decodeSavedLeases, encodeSavedLeases, type Lease, lookUpLease, revokeLease } from './lease.ts';
-import { pollIntervalMsDefault, pollJitterFraction, replacedLeasesMax, staticRotationDelayMs } from './limits.ts';
+import { pollIntervalMsDefault, pollJitterFraction, staticRotationDelayMs } from './limits.ts';
 import { readFolder } from './read-folder.ts';
 import { isStored, locateSecret, readSecret, type SecretLocation, splitQuery, writeSource } from './read-secret.ts';
+
+/** Maximum replaced leases that a source remembers in order to revoke them. Older ones expire by themselves. */
+const replacedLeasesMax = 16;
 
 /** A client with a fixed token, or a session. With a session, a lease is replaced when the token is. */
 export type SourceClient = Pick<Client, 'request'> &

@@ -27,17 +27,24 @@ import {
   measureRepetition,
   toText,
 } from '@lockstep/service/delivery/filters';
-import {
-  copiedLengthPerStep,
-  escapedLengthPerStep,
-  missingValueSteps,
-  processedLengthPerStep,
-  searchComparisonsPerStep,
-  templateStepsMax,
-} from './limits.ts';
 import { parseTemplate } from '@lockstep/service/delivery/parse-template';
 import { locateError, TemplateError } from '@lockstep/service/delivery/template-error';
 import { type Chunk, encodeOutputs, markOutputs, OutputValue } from './encoded-outputs.ts';
+
+/**
+ * Maximum work of one rendering, which blocks the event loop. A step is a lookup, an operator, a filter or an output.
+ */
+const templateStepsMax = 200_000;
+/** Characters that one step writes or compares. */
+const copiedLengthPerStep = 64;
+/** Characters that one step of a filter reads or produces, or that one step of a loop evaluates. */
+const processedLengthPerStep = 16;
+/** Characters other than letters, digits and `_` that one step of a filter escapes. */
+const escapedLengthPerStep = 2;
+/** Pairs of characters that one step of `contains` may compare. */
+const searchComparisonsPerStep = 256;
+/** Cost of looking up a missing value, for which the engine creates an exception. */
+const missingValueSteps = 32;
 
 /**
  * Returns the content of a file.

@@ -3,7 +3,6 @@ import type { Client } from '@lockstep/client/client';
 import type { EndpointPool } from '@lockstep/client/endpoints/endpoint-pool';
 import { type HttpClientOptions, openHttpClient } from '@lockstep/client/http-client';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
-import { sharedRequestsMax } from '../api-proxy/limits.ts';
 import { SocketTable } from '../api-proxy/socket-table.ts';
 import { BundleReports } from '../bundle-report/bundle-reports.ts';
 import { SvidMinter } from '../certificates/svid-minter.ts';
@@ -14,10 +13,25 @@ import { Revalidators } from '../changes/revalidator.ts';
 import { MountLookups } from '../sources/mount-lookups.ts';
 import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
-import { batchDelayMs, connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
+import { batchDelayMs, connectBackoffMsMax } from './limits.ts';
 import { localMachine, type Machine } from './machine.ts';
 import { StepQueue } from './step-queue.ts';
 import { openSavedEpochs, openSavedMembers } from './saved-cluster.ts';
+
+/**
+ * Maximum active requests of all workloads, besides one for each.
+ * That one keeps slow clients from blocking other workloads.
+ */
+const sharedRequestsMax = 16;
+/**
+ * Default interval between reads of a trust bundle or a secret, and between checks of a lease or a directory.
+ * It bounds the reaction to a taint.
+ */
+const refreshIntervalMsDefault = 60_000;
+/**
+ * Maximum RSA keys that are generated at once. Each occupies for seconds one of the four threads that also write files.
+ */
+const rsaGenerationsMax = 1;
 
 export interface AgentContextOptions {
   /** The cluster's addresses, its CA and the namespace. It must have no token. */

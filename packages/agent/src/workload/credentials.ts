@@ -12,7 +12,7 @@ import { getTrustDomain, type IdentitySource, type SpiffeIdentity } from '../soc
 import type { WatchChanges } from '../sources/source.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
-import { revocationDelayMsDefault, secretsBytesMax, tokenVersionLength } from './limits.ts';
+import { secretsBytesMax } from './limits.ts';
 import type { HostSession, PinnedSecret, Requester, SpiffeSpec, WorkloadOptions } from './options.ts';
 import { RetiredCredentials } from './retired-credentials.ts';
 import { SavedSecret, type SavedSecretOptions, type SecretState } from './saved-secret.ts';
@@ -20,6 +20,11 @@ import { SavedSession } from './saved-session.ts';
 import { computeDigest } from './state-file.ts';
 import type { RunStep } from './step-queue.ts';
 import { listCredentials, type RetiredCredential, type WorkloadState } from './workload-state.ts';
+
+/** Characters of a token's digest that the status shows as its version. */
+const tokenVersionLength = 8;
+/** Default time that a workload has to stop using replaced credentials, after its reload command has succeeded. */
+const revocationDelayMsDefault = 300_000;
 
 /** The current content of a source. */
 export interface SourceValue {

@@ -1,7 +1,6 @@
 import type { Outcome } from '@lockstep/client/client';
 import { expect, it } from 'vitest';
-import { limitRequests } from './limit-requests.ts';
-import { leaseRequestsPerMountMax, requestsPerMountMax } from './limits.ts';
+import { limitRequests, requestsPerMountMax, leaseRequestsPerMountMax } from './limit-requests.ts';
 
 it('queues the requests for a mount that hangs, and serves other mounts meanwhile', async () => {
   const applied: Outcome = { kind: 'applied', data: {}, address: '' };

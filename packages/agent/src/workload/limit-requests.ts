@@ -1,7 +1,16 @@
 import type { Outcome } from '@lockstep/client/client';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
-import { leaseRequestsPerMountMax, requestQueueWaitMsMax, requestsPerMountMax } from './limits.ts';
 import type { Requester } from './options.ts';
+
+/**
+ * Maximum requests in flight to one mount. They fit into one batch, and suffice for ten services with three secrets
+ * each.
+ */
+export const requestsPerMountMax = 32;
+/** The same limit for requests about leases. They wait for a database, and each that hangs can hold a connection. */
+export const leaseRequestsPerMountMax = 4;
+/** Time that a request waits for its turn before it fails and is retried. */
+const requestQueueWaitMsMax = 10_000;
 
 /**
  * Limits the requests in flight, which the client combines into batches. Each mount has its own limits, so a database

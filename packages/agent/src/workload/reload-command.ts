@@ -1,8 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { hasErrorCode } from '../directory/open-directory.ts';
-import { reloadTimeoutMs } from './limits.ts';
 import type { WorkloadOptions } from './options.ts';
+
+/** Time after which a reload command is killed. systemd allows a service 90 seconds to reload. */
+const reloadTimeoutMs = 100_000;
 
 const searchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 

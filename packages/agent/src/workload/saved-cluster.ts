@@ -4,7 +4,9 @@ import type { ClientOptions } from '@lockstep/client/client';
 import { EpochTracker } from '@lockstep/client/epoch-tracker';
 import { hasErrorCode } from '../directory/open-directory.ts';
 import type { Log } from './item-health.ts';
-import { epochSaveRetryDelayMs } from './limits.ts';
+
+/** Delay before the agent tries again to save the cluster's epoch. Each failure is logged. */
+const epochSaveRetryDelayMs = 30_000;
 
 /**
  * Returns a tracker that is stored in the file `epochs` of each directory. The write is synchronous, so that the epoch

@@ -1,6 +1,12 @@
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
-import { stepPauseMsMax, stepPauseMsMin, svidBatchDelayMs } from './limits.ts';
+
+/** Time that a batch of SVID requests stays open. */
+export const svidBatchDelayMs = 10;
+/** A step that is shorter than this is followed by no pause. Ordinary files take less. */
+const stepPauseMsMin = 10;
+/** Maximum pause after a step. A step takes longer only if the process was not running. */
+const stepPauseMsMax = 250;
 
 /** Runs synchronous work in its owner's turn, and returns its result. */
 export type RunStep = <Result>(step: () => Result) => Promise<Result>;

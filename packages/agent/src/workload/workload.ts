@@ -12,7 +12,6 @@ import { getSourceKey, type ValueSource, WorkloadCredentials } from './credentia
 import { DeliveredFiles, markOutdated } from './delivered-files.ts';
 import { createLoggedHealth, type ItemHealth } from './item-health.ts';
 import { LastGoodValues } from './last-good-values.ts';
-import { deliveryDelayMs, firstDeliveryWaitMsMax, firstReloadWaitMsMax } from './limits.ts';
 import type {
   FileStatus,
   HostSession,
@@ -29,6 +28,16 @@ import type { RunStep } from './step-queue.ts';
 import { FileRenderer, type FileSet, listWorkloadFiles, type WorkloadFile } from './workload-files.ts';
 import { listCredentials, type RetiredCredential, revokeCredentials, type WorkloadState } from './workload-state.ts';
 import { parseRetainedVersion } from '@lockstep/service/retained-version';
+
+/** Delay before files are written, so that changes that arrive together cause one reload. */
+export const deliveryDelayMs = 20;
+/** Time that the first delivery waits for a file that has neither arrived nor failed. */
+const firstDeliveryWaitMsMax = 3_000;
+/**
+ * Time that a new workload is not ready while its reload command runs.
+ * The command may itself wait for the service's start.
+ */
+const firstReloadWaitMsMax = 10_000;
 
 /**
  * Fills a workload's directory and keeps it current. It continues with the certificates, tokens and leases in

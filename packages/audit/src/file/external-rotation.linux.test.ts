@@ -15,11 +15,10 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { auditFileCheckDelayMs, auditFileReplacementWaitMs } from '../limits.ts';
 import { queryAuditTrail } from '../query-trail.ts';
 import { AuditTrail } from '../trail.ts';
 import { verifyAuditTrail } from '../verify-trail.ts';
-import { openFileWriter } from './file-writer.ts';
+import { openFileWriter, auditFileCheckDelayMs, auditFileReplacementWaitMs } from './file-writer.ts';
 
 // The tests perform logrotate's steps between the writer's checks, which run only when a test advances the time.
 let folder: string;

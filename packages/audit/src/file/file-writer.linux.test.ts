@@ -13,8 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { fileDeviceQueueCharsMax } from '../limits.ts';
-import { openFileWriter } from './file-writer.ts';
+import { openFileWriter, fileDeviceQueueCharsMax } from './file-writer.ts';
 
 let folder: string;
 let file: string;

@@ -1,16 +1,22 @@
 import { type FileHandle, stat } from 'node:fs/promises';
 import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { LockstepError } from '@lockstep/contract/errors';
-import {
-  auditFileCheckDelayMs,
-  auditFileReplacementWaitMs,
-  fileDeviceQueueCharsMax,
-  fileWriteBatchCharsMax,
-} from '../limits.ts';
 import type { PendingLine } from '../queued-writer.ts';
 import { isOnlyRenamed } from './moved-file.ts';
 import { type AuditFileOptions, type OpenAuditFile, openAuditFile } from './open-audit-file.ts';
 import { FileRotator, type FileRotatorOptions, type AuditRotationRules } from './rotation.ts';
+
+/** Maximum characters queued for one file. Beyond this, the disk is assumed stalled and requests are rejected. */
+export const fileDeviceQueueCharsMax: number = 64 * 1024 * 1024;
+/** Maximum characters per write call, so that a backlog is not copied into one buffer. */
+export const fileWriteBatchCharsMax: number = 4 * 1024 * 1024;
+/**
+ * Time from a write to the check that its file is still in place. The writes in this time share the check, and their
+ * lines stay in memory until then.
+ */
+export const auditFileCheckDelayMs = 20;
+/** Time for another program to create a new audit file after it has renamed the old one. logrotate needs far less. */
+export const auditFileReplacementWaitMs = 1_000;
 
 export interface FileWriterOptions extends AuditFileOptions {
   /** Whether to fsync each batch of lines before acknowledging it. */

@@ -3,12 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { fileRotationRetryDelayMs } from '../limits.ts';
 import { sortFilesOldestFirst } from '../read-trail.ts';
 import { AuditTrail } from '../trail.ts';
 import { verifyAuditTrail } from '../verify-trail.ts';
 import { openFileWriter } from './file-writer.ts';
-import { FileRotator, type FileRotatorOptions, type AuditRotationRules } from './rotation.ts';
+import { FileRotator, type FileRotatorOptions, type AuditRotationRules, fileRotationRetryDelayMs } from './rotation.ts';
 
 let folder: string;
 let file: string;

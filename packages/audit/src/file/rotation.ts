@@ -1,11 +1,13 @@
 import { rename, stat } from 'node:fs/promises';
-import { fileRotationRetryDelayMs } from '../limits.ts';
 import {
   chooseRotatedFileName,
   type AuditRetentionRules,
   cleanUpRotatedFiles,
   type DeletedAuditFile,
 } from './rotated-files.ts';
+
+/** Delay before a failed rotation is retried. */
+export const fileRotationRetryDelayMs = 10_000;
 
 /** Size and age thresholds for rotating an audit file, plus retention settings. */
 export interface AuditRotationRules extends AuditRetentionRules {

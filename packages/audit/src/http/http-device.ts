@@ -3,10 +3,12 @@ import { isObject, textField } from '@lockstep/contract/fields';
 import { tryParseJson } from '@lockstep/contract/json';
 import { HttpClient, type HttpHeaders } from '@lockstep/net/http-client';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
-import { httpDeviceConcurrentRequestsMax } from '../limits.ts';
 import { QueuedWriter } from '../queued-writer.ts';
 import { defineAuditDeviceType, type AuditDeviceType } from '../device-type.ts';
 import { writeTimeoutField } from '../write-timeout.ts';
+
+/** Maximum concurrent requests to one HTTP audit server, with one line each. */
+const httpDeviceConcurrentRequestsMax = 16;
 
 /** Audit device that sends each line in its own POST request. A 2xx response acknowledges the line. */
 export const httpDevice: AuditDeviceType = defineAuditDeviceType({

@@ -2,8 +2,11 @@ import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { fieldError } from '@lockstep/contract/errors';
-import { datagramLineBytesMax, syslogHeaderBytesMax } from '../limits.ts';
+import { datagramLineBytesMax } from '../limits.ts';
 import { computePriority } from './facilities.ts';
+
+/** Maximum size of the header that `logger` puts before a line. It splits a message that exceeds the size of both. */
+const syslogHeaderBytesMax = 507;
 
 const systemSockets: readonly string[] = ['/dev/log', '/var/run/syslog', '/var/run/log'];
 

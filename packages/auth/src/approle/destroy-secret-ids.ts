@@ -3,10 +3,12 @@ import type { TimerRule } from '@lockstep/contract/scheduled-job';
 import type { AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { isSecretIdLive } from './find-secret-id.ts';
 import { destructionPrefix, rolePurgeTimerPrefix, secretIdPrefix } from './keys.ts';
-import { secretIdPurgeBatchSizeMax } from './limits.ts';
 import { readSecretId } from './secret-id-record.ts';
 import { sourcesFactVersion } from '@lockstep/contract/login-source';
 import { defaultTtlSeconds } from '@lockstep/contract/ttl';
+
+/** Maximum secret IDs of a deleted role purged per transaction, which keeps the log entry to a few kilobytes. */
+const secretIdPurgeBatchSizeMax = 100;
 
 /** Deletes a secret ID, and ends the tokens that it has obtained. */
 export function destroySecretId(call: Call, issued: IssuedSecretId): Decision<AppRoleFact> {

@@ -12,8 +12,11 @@ import { requireRole } from './find-role.ts';
 import { findSecretIdByAccessor } from './find-secret-id.ts';
 import { hashImportedSecretId, importedHashPrefix } from './id-hash.ts';
 import { importMarkerKey, saltStorageKey } from './keys.ts';
-import { roleOrSecretIdLengthMax, secretIdsPerImportMax } from './limits.ts';
+import { roleOrSecretIdLengthMax } from './limits.ts';
 import { secretIdFields } from './secret-id-fields.ts';
+
+/** Maximum secret IDs imported or removed per request, which keeps the log entry small. */
+const secretIdsPerImportMax = 100;
 
 const itemFields = {
   ...secretIdFields,

@@ -20,7 +20,7 @@ import {
 } from './facts.generated.ts';
 import { appRoles, findRoleByRoleId, readSalt } from './find-role.ts';
 import { findSecretIdForLogin, findSecretIdForRetriedLogin, isSecretIdExpired } from './find-secret-id.ts';
-import { roleOrSecretIdLengthMax, usedSecretIdRetryWindowMs } from './limits.ts';
+import { roleOrSecretIdLengthMax } from './limits.ts';
 import { secretIdField } from './secret-id-fields.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
@@ -31,6 +31,12 @@ import { createLink } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { deriveLoginPrincipal } from '../token/links.ts';
 import { importedHashPrefix } from './id-hash.ts';
+
+/**
+ * How long a client can keep retrying a login that consumed the last use of a secret ID, counted from the first retry.
+ * Equals the lifetime of an idempotency key.
+ */
+const usedSecretIdRetryWindowMs = 600_000;
 
 const route = createRouteFactory<AppRoleFact>();
 

@@ -11,13 +11,12 @@ import {
 } from '@lockstep/contract/fields';
 import { secretField } from '@lockstep/contract/secret-fields';
 import type { MetadataPair } from './facts.generated.ts';
-import {
-  roleOrSecretIdLengthMax,
-  metadataKeyLengthMax,
-  metadataPairsMax,
-  metadataValueLengthMax,
-  secretIdUsesMax,
-} from './limits.ts';
+import { roleOrSecretIdLengthMax, metadataKeyLengthMax, secretIdUsesMax } from './limits.ts';
+
+/** Maximum metadata entries per secret ID. Matches the limit for tokens, which inherit the metadata. */
+const metadataPairsMax = 64;
+/** Maximum length of a metadata value, in characters. */
+const metadataValueLengthMax = 512;
 
 export const secretIdFields = {
   metadata: {

@@ -7,8 +7,11 @@ import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles, requireRole } from './find-role.ts';
 import { generateRandomId, hashAppRoleCredential } from './id-hash.ts';
 import { roleIdIndexKey, saltStorageKey } from './keys.ts';
-import { generatedIdBytes, saltBytes } from './limits.ts';
+import { generatedIdBytes } from './limits.ts';
 import type { AppRoleFieldValues } from './role-fields.ts';
+
+/** Size of the secret salt. It is an HMAC-SHA256 key, so it matches the hash output size. */
+const saltBytes = 32;
 
 /** Creates a role, or updates the supplied fields of an existing one. */
 export function writeRole(

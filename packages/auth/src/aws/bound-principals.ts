@@ -7,7 +7,11 @@ import type { CallerIdentity } from './caller-identity.ts';
 import type { AwsRole } from './facts.generated.ts';
 import { lookUpPrincipal } from './iam-lookup.ts';
 import { accountRoleKey, clientConfigKey } from './keys.ts';
-import { fullArnCacheEntriesMax, fullArnCacheMs } from './limits.ts';
+
+/** Lifetime of a cached full ARN. A principal that is deleted or moved can match a wildcard for this long. */
+const fullArnCacheMs = 10 * 60_000;
+/** Maximum cached full ARNs per mount and node. */
+const fullArnCacheEntriesMax = 4096;
 
 /** A caller that a role admits. `fullArn` is empty unless a wildcard admitted it. */
 export interface BoundCaller extends CallerIdentity {

@@ -3,8 +3,10 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseXml, XmlElement } from '@rgrove/parse-xml';
 import { type IamPrincipal, parsePrincipalArn } from './arn.ts';
-import { stsResponseBytesMax } from './limits.ts';
 import type { SignedRequest } from './signed-request.ts';
+
+/** Maximum size of a GetCallerIdentity response. A real one has about 500 bytes, and an error can quote the request. */
+const stsResponseBytesMax = 64 * 1024;
 
 /** A principal that STS has authenticated. */
 export interface CallerIdentity extends IamPrincipal {

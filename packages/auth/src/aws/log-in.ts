@@ -19,9 +19,13 @@ import { getClientConfig } from './client-config.ts';
 import { type AwsFact, awsLoginCodec, type AwsRole } from './facts.generated.ts';
 import { getIdentityConfig } from './identity-config.ts';
 import { accountRoleKey } from './keys.ts';
-import { loginLimits, signedRequestPartLengthMax } from './limits.ts';
 import { awsRoles } from './roles.ts';
 import { parseSignedRequest, type SignedRequestFields } from './signed-request.ts';
+
+/** Maximum encoded length of a signed request's URL, and of its headers. A session token takes up to 8 KiB. */
+const signedRequestPartLengthMax = 32 * 1024;
+/** Maximum concurrent and queued logins per mount and node. Further logins fail with a retryable error. */
+const loginLimits = { inFlightMax: 128, queuedMax: 1024, queueTimeoutMs: 10_000 } as const;
 
 interface LoginRequest extends SignedRequestFields {
   readonly role: string;

@@ -19,8 +19,13 @@ import { parsePrincipalArn } from './arn.ts';
 import { isWildcardArn } from './bound-principals.ts';
 import { type AwsFact, type AwsRole, awsRoleCodec } from './facts.generated.ts';
 import { lookUpPrincipal } from './iam-lookup.ts';
-import { arnLengthMax, concurrentLookupsMax, principalsPerRoleMax } from './limits.ts';
+import { arnLengthMax } from './limits.ts';
 import { replyWithRole } from '../roles/restore-bindings.ts';
+
+/** Maximum bound principals per role. Writing the role can take one IAM call for each. */
+const principalsPerRoleMax = 256;
+/** Maximum concurrent IAM calls while a role is written. IAM throttles at a low rate. */
+const concurrentLookupsMax = 4;
 
 export const awsRoles: RoleReader<AwsRole> = createRoleReader(awsRoleCodec);
 

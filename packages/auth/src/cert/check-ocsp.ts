@@ -12,18 +12,18 @@ import { isClockStepError, requireSameAcrossStep } from '@lockstep/contract/cloc
 import { roleStorageKey } from '../roles/role-name.ts';
 import { parseSupportedCertificates } from './anchors.ts';
 import type { TrustedCertificate } from './facts.generated.ts';
-import {
-  revocationFetchTimeoutMs,
-  clockSkewMs,
-  ocspResponseAgeMsMax,
-  ocspResponseBytesMax,
-  defaultOcspCacheSize,
-  ocspRetriesDefault,
-  ocspRetryDelayMs,
-  ocspServersMax,
-} from './limits.ts';
+import { revocationFetchTimeoutMs, clockSkewMs, ocspRetriesDefault, ocspServersMax } from './limits.ts';
 import { readConfig } from './settings.ts';
 import { tryParseCertificates } from './roles.ts';
+
+/** Maximum size of an OCSP response, which may include a few certificates. */
+const ocspResponseBytesMax = 64 * 1024;
+/** Pause before the first retry of an OCSP request. It doubles with each retry. */
+const ocspRetryDelayMs = 20;
+/** Default number of OCSP results cached per node, as in Vault. */
+const defaultOcspCacheSize = 100;
+/** Lifetime of an OCSP response without `nextUpdate`, which could otherwise be replayed forever. */
+const ocspResponseAgeMsMax = 86_400_000;
 
 /** Reports whether the certificate passes the OCSP check (RFC 6960) that the role requires, if any. */
 export async function passesOcspCheck(

@@ -11,15 +11,14 @@ import { parsePemBlocks } from '@lockstep/contract/pem';
 import { roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type StoredCrl, storedCrlCodec } from './facts.generated.ts';
 import { crlChangeMarkerStorageKey, crlStorageKey, crlPrefix, readCrlNames } from './keys.ts';
-import {
-  revocationFetchTimeoutMs,
-  crlBytesMax,
-  crlRefreshMsMax,
-  crlRefreshMsMin,
-  crlsPerMountMax,
-  importedSerialsMax,
-} from './limits.ts';
+import { revocationFetchTimeoutMs, crlBytesMax, importedSerialsMax } from './limits.ts';
 import { verifyCrl } from './verify-crl.ts';
+
+/** Maximum CRLs per mount. Every login checks all of them. */
+const crlsPerMountMax = 64;
+/** Minimum delay before a CRL is downloaded again, even if its next update is overdue. */
+const crlRefreshMsMin = 60_000;
+const crlRefreshMsMax = 86_400_000;
 
 const route = createRouteFactory<CertFact>();
 

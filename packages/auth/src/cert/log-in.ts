@@ -18,12 +18,14 @@ import { passesOcspCheck } from './check-ocsp.ts';
 import { loadRevocationChecker } from './crls.ts';
 import type { CertFact, TrustedCertificate } from './facts.generated.ts';
 import { certExtensionsToTokenMetadata, hasRequiredExtensions } from './leaf-extensions.ts';
-import { rolesTriedPerLoginMax } from './limits.ts';
 import { type CertificateNames, readCertificateNames } from './certificate-names.ts';
 import { readConfig } from './settings.ts';
 import { certRoles } from './roles.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { createClockStepError, type RequestTime } from '@lockstep/contract/clock-step';
+
+/** Maximum roles tried by a login that names no role. Each costs a signature check. */
+const rolesTriedPerLoginMax = 256;
 
 /** The certificates that a client presented in its handshake. */
 interface PresentedChain {

@@ -24,14 +24,15 @@ import {
 import { roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type TrustedCertificate, trustedCertificateCodec } from './facts.generated.ts';
 import { validateExtensionRules, validateOids } from './leaf-extensions.ts';
-import {
-  certificateLengthMax,
-  extensionsPerRoleMax,
-  allowedNamesMax,
-  ocspRetriesDefault,
-  ocspServersMax,
-} from './limits.ts';
+import { ocspRetriesDefault, ocspServersMax } from './limits.ts';
 import { requireNamesForPublicCa } from './public-ca.ts';
+
+/** Maximum length of a role's PEM bundle, enough for a few dozen certificates. */
+const certificateLengthMax = 64 * 1024;
+/** Maximum entries in each of a role's lists of allowed names. */
+const allowedNamesMax = 256;
+/** Maximum extensions that a role can require or copy to metadata. */
+const extensionsPerRoleMax = 64;
 
 export const certRoles: RoleReader<TrustedCertificate> = createRoleReader(trustedCertificateCodec);
 

@@ -3,7 +3,19 @@ import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { Secret } from '@lockstep/contract/secret';
-import { apiTimeoutMs, itemsPerPage, nameLengthMax, pagesMax, responseBytesMax } from './limits.ts';
+import { nameLengthMax } from './limits.ts';
+
+/** GitHub's largest page size. */
+const itemsPerPage = 100;
+/**
+ * Maximum pages of a user's organizations or teams. Above this the login fails, since truncation would drop arbitrary
+ * teams.
+ */
+const pagesMax = 30;
+/** Maximum size of one response. Each team on a page repeats its organization, in about 3 KiB. */
+const responseBytesMax = 1024 * 1024;
+/** Time limit for all requests of one login, which leaves the queue its share of the request's 30 seconds. */
+const apiTimeoutMs = 15_000;
 
 /** What GitHub knows about the owner of a token, within one organization. */
 export interface Member {

@@ -15,9 +15,13 @@ import { limitLogins } from '../roles/limit-logins.ts';
 import { findConfig } from './config.ts';
 import { type GithubConfig, type GithubFact, githubLoginCodec } from './facts.generated.ts';
 import { fetchMember, type Member } from './github-api.ts';
-import { githubTokenLengthMax, loginLimits } from './limits.ts';
 import { listMappedPolicies, selectMappedTeams } from './mappings.ts';
 import { limitDirectoryLogin } from '../roles/directory-ttl.ts';
+
+/** Maximum length of a GitHub token. GitHub documents 255 characters; the rest allows for compatible servers. */
+const githubTokenLengthMax = 2048;
+/** Maximum concurrent and queued logins per mount and node. GitHub refuses more than 100 concurrent requests. */
+const loginLimits = { inFlightMax: 32, queuedMax: 256, queueTimeoutMs: 10_000 } as const;
 
 const route = createRouteFactory<GithubFact>();
 const token = textField({ description: 'GitHub personal access token', default: '', max: githubTokenLengthMax });

@@ -11,7 +11,7 @@ import { offerChoicesFrom } from '@lockstep/contract/form-hints';
 import { parseIdentityMetadata, parseIdentityPolicyNames } from './validate-fields.ts';
 import type { Group, IdentityFact } from './facts.generated.ts';
 import { groupNameIndexKey, groupPrefix } from './keys.ts';
-import { groupsPerMemberMax, memberChangesPerRequestMax, nameLengthMax, rewrittenMembershipsMax } from './limits.ts';
+import { groupsPerMemberMax, nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { validateEnforcedMembers } from './mfa/ancestor-members.ts';
 import {
@@ -23,6 +23,11 @@ import {
   tooManyGroups,
 } from './read-identity.ts';
 import { summarizeGroup, formatGroup, listMemberIds, selectMembers, getMemberKind } from './replies.ts';
+
+/** Maximum total memberships of the members that one request adds or removes. Apply rewrites each member's list. */
+const rewrittenMembershipsMax = 131_072;
+/** Maximum members added or removed by one request. */
+const memberChangesPerRequestMax = 1_000;
 
 const route = createRouteFactory<IdentityFact>();
 const name = caseInsensitiveField(textField({ description: 'Name of the group', default: '', max: nameLengthMax }));

@@ -2,10 +2,15 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { Alias, Entity, IdentityFact } from './facts.generated.ts';
-import { aliasesPerEntityMax, groupsPerMemberMax, mergedIdsPerEntityMax } from './limits.ts';
+import { groupsPerMemberMax } from './limits.ts';
 import { readMfaSecrets } from './mfa/records.ts';
 import { listDirectGroups, readAlias, readEntity, readStoredGroupIds } from './read-identity.ts';
 import { buildEntityRemovals } from './remove-entities.ts';
+
+/** Maximum aliases per entity. */
+const aliasesPerEntityMax = 64;
+/** Maximum entities that were merged into one. Its containment needs a block for each. */
+const mergedIdsPerEntityMax = 128;
 
 type MergeInput = FieldValues<typeof entityMergeFields>;
 

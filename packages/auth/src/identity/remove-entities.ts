@@ -1,8 +1,10 @@
 import { fieldError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { IdentityFact } from './facts.generated.ts';
-import { removedRelationsMax } from './limits.ts';
 import { readEntity, readStoredGroupIds } from './read-identity.ts';
+
+/** Maximum total memberships and aliases of the entities that one request deletes or merges. Apply deletes each. */
+const removedRelationsMax = 16_384;
 
 /**
  * Returns the facts that remove those of the entities that exist.

@@ -1,12 +1,15 @@
 import { fieldError } from '@lockstep/contract/errors';
 import type { Pair } from './facts.generated.ts';
-import {
-  metadataKeyLengthMax,
-  metadataKeysMax,
-  metadataValueLengthMax,
-  policiesPerEntityOrGroupMax,
-} from './limits.ts';
 import { toMetadataPairs } from './log-in-entity.ts';
+
+/** Maximum metadata entries, as in Vault. Metadata is read on every request. */
+const metadataKeysMax = 64;
+/** Maximum length of a metadata key, in characters. */
+const metadataKeyLengthMax = 128;
+/** Maximum length of a metadata value, in characters. */
+const metadataValueLengthMax = 512;
+/** Maximum policies per entity or group. */
+const policiesPerEntityOrGroupMax = 64;
 
 /** Validates metadata sizes and returns the entries sorted by key. */
 export function parseIdentityMetadata(field: string, given: { readonly [key: string]: string }): readonly Pair[] {

@@ -7,10 +7,13 @@ import type { JwtConfig, JwtFact, JwtRole } from './facts.generated.ts';
 import { beginOidcFlow, type CallbackMode, getCallbackMode } from './flow-state.ts';
 import { toApiCallbackUri } from './form-post.ts';
 import { discoverProvider, type ProviderMetadata } from './issuer.ts';
-import { oidcFlowRandomBytes, defaultPollIntervalSeconds } from './limits.ts';
+import { oidcFlowRandomBytes } from './limits.ts';
 import { authUrlFields } from './login-fields.ts';
 import { postForm } from './post-form.ts';
 import { jwtRoles } from './roles.ts';
+
+/** Default polling interval for direct and device logins, as in Vault. */
+const defaultPollIntervalSeconds = 5;
 
 const route = createRouteFactory<JwtFact>();
 

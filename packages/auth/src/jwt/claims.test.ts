@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBoundClaims } from './claims.ts';
 import type { JwtRole } from './facts.generated.ts';
-import { boundClaimsLengthMax } from './limits.ts';
+import { boundClaimsLengthMax } from './roles.ts';
 
 const buildRole = (bound: JsonObject, matchesGlobs: boolean): JwtRole =>
   ({ boundClaims: JSON.stringify(bound), matchesGlobs }) as JwtRole;

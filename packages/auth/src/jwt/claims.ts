@@ -4,7 +4,10 @@ import { isObject } from '@lockstep/contract/fields';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import type { JwtRole, MetadataPair } from './facts.generated.ts';
-import { groupsPerJwtMax, nameLengthMax } from './limits.ts';
+import { nameLengthMax } from './limits.ts';
+
+/** Maximum groups in a JWT's groups claim. Entra ID returns at most this many. */
+const groupsPerJwtMax = 11_000;
 
 /** Returns a claim by name, or by JSON pointer (RFC 6901) if `name` starts with a slash. */
 export function getClaim(claims: JsonObject, name: string): Json | undefined {

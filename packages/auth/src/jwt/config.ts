@@ -20,8 +20,11 @@ import { groupSeparators } from './claims.ts';
 import { type JwtConfig, jwtConfigCodec, type JwtFact } from './facts.generated.ts';
 import { requireIssuerReachable } from './issuer.ts';
 import { configStorageKey } from './keys.ts';
-import { jwksPairsMax, urlLengthMax, oidcFlowRandomBytes, nameLengthMax } from './limits.ts';
+import { urlLengthMax, oidcFlowRandomBytes, nameLengthMax } from './limits.ts';
 import { requireBindingsForConfig } from './role-binding.ts';
+
+/** Maximum key sets in `jwks_pairs`. A login may consult all of them. */
+const jwksPairsMax = 32;
 
 const configFields = {
   oidc_discovery_url: textField({

@@ -10,8 +10,10 @@ import type { JwtConfig } from './facts.generated.ts';
 import type { OidcFlow } from './flow-state.ts';
 import { discoverProvider, type ProviderMetadata, verifyToken } from './issuer.ts';
 import { getCaOptions, isAuthorizationPending, postForm } from './post-form.ts';
-import { cachedOAuthCodeExchangesMax } from './limits.ts';
 import { LoginPendingError } from '@lockstep/contract/login-failure';
+
+/** Maximum results of OAuth authorization code exchanges cached per node. */
+const cachedOAuthCodeExchangesMax = 1000;
 
 /**
  * An OAuth authorization code and the login that it belongs to. A device login uses `flow.deviceCode` instead of

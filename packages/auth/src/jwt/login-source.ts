@@ -7,8 +7,10 @@ import { findConfig } from './config.ts';
 import { type JwtConfig, type JwtLogin, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
 import { hashPublicKey, isDiscoveredIssuer, listConfiguredKeys } from './issuer.ts';
 import { configStorageKey } from './keys.ts';
-import { recordedClaimValuesMax } from './limits.ts';
 import { jwtRoles } from './roles.ts';
+
+/** Maximum values of one bound claim that a login records. A claim can list thousands of groups that a glob matches. */
+const recordedClaimValuesMax = 16;
 
 type RecordedClaims = ReadonlyMap<string, readonly Json[]>;
 

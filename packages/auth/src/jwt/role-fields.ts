@@ -12,7 +12,10 @@ import { tokenSettingFields } from '@lockstep/contract/token-settings';
 import { legacyTokenFields } from '../roles/legacy-token-fields.ts';
 import { roleNameField } from '../roles/role-name.ts';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
-import { nameLengthMax, valuesPerRoleFieldMax } from './limits.ts';
+import { nameLengthMax } from './limits.ts';
+
+/** Maximum audiences, scopes or redirect URIs per role. */
+const valuesPerRoleFieldMax = 256;
 
 /** Value that turns off a time tolerance such as `clock_skew_leeway`. The value 0 means "use the default". */
 export const disabledLeewayValue = -1;

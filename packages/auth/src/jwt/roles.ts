@@ -16,12 +16,16 @@ import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { type ClaimMapping, type JwtFact, type JwtRole, jwtRoleCodec } from './facts.generated.ts';
 import { getCallbackMode } from './flow-state.ts';
-import { boundClaimsLengthMax, claimMappingsMax } from './limits.ts';
 import { isNarrower } from './narrower-role.ts';
 import { validatePolicyTemplates } from './policy-names.ts';
 import { formatLeeway, roleFields, disabledLeewayValue } from './role-fields.ts';
 import { requireRoleBinding } from './role-binding.ts';
 import { replyWithRole } from '../roles/restore-bindings.ts';
+
+/** Maximum length of a role's bound claims as JSON. They are compared at every login. */
+export const boundClaimsLengthMax: number = 16 * 1024;
+/** Maximum claim-to-metadata mappings per role. A token holds 64 metadata entries, and the role name uses one. */
+const claimMappingsMax = 63;
 
 export const jwtRoles: RoleReader<JwtRole> = createRoleReader(jwtRoleCodec);
 

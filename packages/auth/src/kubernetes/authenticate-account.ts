@@ -9,9 +9,19 @@ import { fetchPublicKeysForJwt } from '../signed-token/remote-document.ts';
 import { isSignedBy, parsePemKeys } from '../signed-token/verify-signature.ts';
 import type { KubernetesCluster } from './cluster.ts';
 import { configStorageKey } from './keys.ts';
-import { apiServerResponseBytesMax, clockSkewMsMax, tokenReviewLimits } from './limits.ts';
 import { redact } from '@lockstep/contract/redact';
 import { requireSameAcrossStep } from '@lockstep/contract/clock-step';
+
+/**
+ * Maximum concurrent and queued TokenReviews per mount and node. Each concurrent one needs a TLS connection to the API
+ * server; 128 allow 500 logins a second at a latency of 250 ms. The queue absorbs the logins of a rollout. Further
+ * logins fail with a retryable error.
+ */
+export const tokenReviewLimits = { inFlightMax: 128, queuedMax: 1024, queueTimeoutMs: 10_000 } as const;
+/** Maximum size of an API server response. A TokenReview includes the token and the account's groups. */
+const apiServerResponseBytesMax = 256 * 1024;
+/** Tolerance for a token's `nbf` claim, as in the API server. Clients use a token as soon as it is issued. */
+const clockSkewMsMax = 60_000;
 
 /** An authenticated Kubernetes service account. */
 export interface ServiceAccount {

@@ -10,7 +10,7 @@ import { certificate, realFetch } from '../signed-token/tls-server.fixture.ts';
 import { type FakeApiServer, secondApiAudience, startApiServer } from './api-server.fixture.ts';
 import { kubernetes } from './engine.ts';
 import { kubernetesLoginCodec } from './facts.generated.ts';
-import { tokenReviewLimits } from './limits.ts';
+import { tokenReviewLimits } from './authenticate-account.ts';
 import { checkLogin } from '../roles/check-login.fixture.ts';
 
 type Raw = { readonly [name: string]: unknown };

@@ -1,7 +1,14 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { Lexer, parse, Parser } from 'yaml';
-import { labelSelectorDepthMax, labelSelectorLexemesMax } from './limits.ts';
+
+/**
+ * Maximum lexemes (YAML tokens, including whitespace) in a label selector. This bounds parsing time: the parser spends
+ * about 25 µs on each malformed lexeme.
+ */
+const labelSelectorLexemesMax = 2048;
+/** Maximum nesting depth of a label selector. Valid selectors need at most 6 levels. */
+const labelSelectorDepthMax = 16;
 
 export interface Labels {
   readonly [key: string]: unknown;

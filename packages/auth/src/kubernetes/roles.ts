@@ -15,10 +15,14 @@ import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { type KubernetesFact, type KubernetesRole, kubernetesRoleCodec } from './facts.generated.ts';
-import { boundNamesPerRoleMax, labelSelectorLengthMax } from './limits.ts';
 import { parseLabelSelector } from './namespace-selector.ts';
 import { shouldUseDefaultAudiences } from './audience.ts';
 import { replyWithRole } from '../roles/restore-bindings.ts';
+
+/** Maximum bound service account names or namespaces per role. */
+const boundNamesPerRoleMax = 256;
+/** Maximum length of a label selector, enough for a few dozen expressions. */
+const labelSelectorLengthMax = 8192;
 
 export const kubernetesRoles: RoleReader<KubernetesRole> = createRoleReader(kubernetesRoleCodec);
 

@@ -14,14 +14,14 @@ import { secretField } from '@lockstep/contract/secret-fields';
 import { caBundleLengthMax } from '@lockstep/x509/untrusted-key';
 import { type LdapConfig, ldapConfigCodec } from './facts.generated.ts';
 import { defaultUserFilter } from './filter.ts';
-import {
-  defaultConnectTimeoutSeconds,
-  defaultRequestTimeoutSeconds,
-  pageSizeMax,
-  pemLengthMax,
-  serverUrlsMax,
-  ldapFieldLengthMax,
-} from './limits.ts';
+import { defaultConnectTimeoutSeconds, defaultRequestTimeoutSeconds, ldapFieldLengthMax } from './limits.ts';
+
+/** Maximum LDAP server URLs per mount. */
+const serverUrlsMax = 16;
+/** Maximum length of a PEM certificate or key. */
+const pemLengthMax = 65_536;
+/** Maximum search page size (`maxInt` of RFC 4511). A server reduces it to its own limit. */
+const pageSizeMax = 2 ** 31 - 1;
 
 /** Default LDAP configuration, matching Vault's. */
 export const defaultConfig: LdapConfig = {

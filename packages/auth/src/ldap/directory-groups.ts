@@ -4,7 +4,10 @@ import { type Entry, type SearchOptions, SizeLimitExceededError } from 'ldapts';
 import { getAttributeValues, getDerefMode, isRefusal, type LdapConnection } from './directory.ts';
 import type { LdapConfig } from './facts.generated.ts';
 import { extractCommonName, renderFilter } from './filter.ts';
-import { concurrentGroupLookupsMax, groupNamesLengthMax, groupsPerUserMax } from './limits.ts';
+import { groupNamesLengthMax, groupsPerUserMax } from './limits.ts';
+
+/** Maximum concurrent searches of one login for the names of its `tokenGroups`. */
+const concurrentGroupLookupsMax = 10;
 
 interface Member {
   readonly name: string;

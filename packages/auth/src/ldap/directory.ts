@@ -12,13 +12,13 @@ import { Client, type Entry, ResultCodeError } from 'ldapts';
 import { normalizeTlsOptions, SecureContextCache } from '@lockstep/net/tls-options';
 import type { LdapConfig } from './facts.generated.ts';
 import { limitResponses } from './limit-responses.ts';
-import {
-  defaultConnectTimeoutSeconds,
-  defaultRequestTimeoutSeconds,
-  optionalStartTlsTimeoutMs,
-  timeoutSecondsMax,
-} from './limits.ts';
+import { defaultConnectTimeoutSeconds, defaultRequestTimeoutSeconds } from './limits.ts';
 import { getHost, readAllowPlaintext } from './plaintext.ts';
+
+/** Longer timeouts are reduced to this one, which exceeds every request's deadline. */
+const timeoutSecondsMax = 3_600;
+/** Timeout of a StartTLS after whose failure the login continues in plaintext. A server may ignore the request. */
+const optionalStartTlsTimeoutMs = 3_000;
 
 export type LdapConnection = Pick<Client, 'bind' | 'search' | 'searchPaginated'>;
 

@@ -1,6 +1,8 @@
 import { DN, Filter, FilterParser } from 'ldapts';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { filterValuesLengthMax } from './limits.ts';
+
+/** Maximum total length of the values in a rendered filter. A template can repeat a DN that the server chooses. */
+const filterValuesLengthMax = 16_384;
 
 /** Placeholders available in filter templates. */
 interface FilterVariables {

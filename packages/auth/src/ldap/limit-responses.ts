@@ -5,7 +5,15 @@ import type { Socket } from 'node:net';
 import type { ResponseMeter } from '@lockstep/contract/outbound-network';
 import { assert } from '@lockstep/contract/errors';
 import { BerReader, type Client } from 'ldapts';
-import { bytesBetweenYieldsMax, connectionLimits, messageLimits, valueBytesMax } from './limits.ts';
+import { connectionLimits, messageLimits } from './limits.ts';
+
+/** Bytes from a server after which its connection yields to the event loop. */
+const bytesBetweenYieldsMax = 16_384;
+/**
+ * Maximum size of a DN, a value or a paging cookie. V8 hashes a longer string by its length, which makes sets
+ * quadratic.
+ */
+const valueBytesMax = 16_000;
 
 /** Counts a tag that the library reads while it parses a message. */
 const tagCounter = new AsyncLocalStorage<() => void>();

@@ -3,7 +3,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { isLoopbackHost } from '@lockstep/net/password-rule';
 import type { LdapConfig } from './facts.generated.ts';
-import { plaintextSettingFactVersion } from './limits.ts';
+
+/** The fact version from which a configuration stores `allow_plaintext`. */
+const plaintextSettingFactVersion = 15;
 
 export function readAllowPlaintext(config: LdapConfig): boolean {
   return config.allowsPlaintext ?? mayLackTls(config);

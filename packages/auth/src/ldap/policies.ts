@@ -7,7 +7,10 @@ import { listNames, paginationFields } from '../roles/list-names.ts';
 import { findConfig } from './config.ts';
 import { type LdapFact, type LdapGroup, ldapGroupCodec, type LdapUser, ldapUserCodec } from './facts.generated.ts';
 import { groupPrefix, userPrefix } from './keys.ts';
-import { groupsOrPoliciesPerMappingMax, ldapFieldLengthMax } from './limits.ts';
+import { ldapFieldLengthMax } from './limits.ts';
+
+/** Maximum groups or policies in one user or group mapping. */
+const groupsOrPoliciesPerMappingMax = 64;
 
 const route = createRouteFactory<LdapFact>();
 

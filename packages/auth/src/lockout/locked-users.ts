@@ -2,7 +2,9 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { failedLoginsPrefix, isLockedOut } from './failures.ts';
-import { listedLockedUsersMax } from './limits.ts';
+
+/** Maximum locked users that a response lists for one mount, which is a few megabytes. A longer list is refused. */
+const listedLockedUsersMax = 100_000;
 
 /**
  * Lists the mount's locked-out users.

@@ -1,7 +1,9 @@
 import type { LoginGrant, MountView } from '@lockstep/contract/engine';
 import type { TokenSettings } from '@lockstep/contract/token-settings';
 import { defaultTtlSeconds } from '@lockstep/contract/ttl';
-import { directoryLoginSeconds } from './limits.ts';
+
+/** Default TTL of a login through LDAP, OIDC or GitHub. It bounds the access of a user who has left there. */
+const directoryLoginSeconds = 24 * 3_600;
 
 /**
  * Returns the settings of a login whose user another system manages, such as a directory. The cluster cannot see a

@@ -1,9 +1,5 @@
 /** Maximum length of a role name, which appears in state keys, audit records and token metadata. */
 export const roleNameLengthMax = 128;
-/** Maximum names per list response. Larger lists fail with a pagination hint instead of being truncated silently. */
-export const namesPerListResponseMax = 100_000;
-/** Default TTL of a login through LDAP, OIDC or GitHub. It bounds the access of a user who has left there. */
-export const directoryLoginSeconds: number = 24 * 3_600;
 /**
  * A login records up to this many groups or teams, so that a policy can move to one that gets its first mapping. Of a
  * longer list, it records only those with a mapping, because each request depends on the mapping of each.

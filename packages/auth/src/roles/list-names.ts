@@ -2,7 +2,9 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { createPageLimitField, listPage, type PageRequest } from '@lockstep/contract/list-page';
-import { namesPerListResponseMax } from './limits.ts';
+
+/** Maximum names per list response. Larger lists fail with a pagination hint instead of being truncated silently. */
+const namesPerListResponseMax = 100_000;
 
 export const paginationFields = {
   after: textField({ description: 'List only names after this one', default: '' }),

@@ -4,9 +4,17 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { defineMainThreadTask, type MainThreadTask } from '@lockstep/contract/main-thread-task';
 import { getConfigScopedCache } from '../roles/config-cache.ts';
-import { issuerRequestTimeoutMs, jwksCacheTtlMs, jwksRefetchIntervalMsMin, staleJwksAgeMsMax } from './limits.ts';
+import { issuerRequestTimeoutMs, jwksCacheTtlMs } from './limits.ts';
 import type { ParsedToken, TokenHeader } from './parse-token.ts';
 import { parseJwks, selectPublicKeysForJwt, type VerificationKey } from './verify-signature.ts';
+
+/** Maximum age of cached keys while their issuer is unreachable. */
+const staleJwksAgeMsMax = 3_600_000;
+/**
+ * Minimum interval between JWKS refetches. The limit is needed because any client can trigger a refetch by sending a
+ * token with an unknown key ID.
+ */
+const jwksRefetchIntervalMsMin = 2_000;
 
 /** Location of an issuer's JWKS or discovery document. */
 export interface IssuerDocumentLocation {

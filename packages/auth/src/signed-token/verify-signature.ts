@@ -3,8 +3,12 @@ import { fieldError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { compactVerify } from 'jose';
-import { publicKeysPerIssuerMax, pemLengthMax } from './limits.ts';
 import type { ParsedToken, TokenHeader } from './parse-token.ts';
+
+/** Maximum public keys per JWT issuer. All are tried if a token has no key ID. */
+const publicKeysPerIssuerMax = 32;
+/** Maximum length of a PEM bundle: about twice the size of 32 RSA-4096 public keys. */
+const pemLengthMax = 64 * 1024;
 
 /** Supported signature algorithms. All are asymmetric, so a public key can never be misused as an HMAC secret. */
 export const supportedAlgorithms: readonly string[] = [

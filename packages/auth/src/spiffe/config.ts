@@ -16,7 +16,9 @@ import { trustDomainField } from '@lockstep/spiffe/spiffe-id';
 import { withLatestCheck } from '@lockstep/spiffe/bundle-check';
 import { type Config, configCodec, type SpiffeauthFact } from './facts.generated.ts';
 import { configStorageKey } from './keys.ts';
-import { audiencesMax } from './limits.ts';
+
+/** Maximum number of accepted audiences. */
+const audiencesMax = 64;
 
 const configFields = {
   trust_domain: trustDomainField(

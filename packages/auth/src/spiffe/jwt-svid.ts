@@ -5,7 +5,9 @@ import type { VerifiedSvid } from '@lockstep/spiffe/x509-svid';
 import { decodeProtectedHeader } from 'jose';
 import { parseToken } from '../signed-token/parse-token.ts';
 import { findSigningKey, supportedAlgorithms } from '../signed-token/verify-signature.ts';
-import { notBeforeLeewaySeconds } from './limits.ts';
+
+/** Time by which a JWT-SVID's `nbf` may be in the future, for issuers whose clocks are ahead. */
+const notBeforeLeewaySeconds = 60;
 
 export interface JwtSvidRequirements {
   readonly trustDomain: string;

@@ -16,9 +16,14 @@ import { roleNameField, rolePrefix, roleStorageKey } from '../roles/role-name.ts
 import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { type Role, roleCodec, type SpiffeauthFact } from './facts.generated.ts';
 import { roleChangeMarkerStorageKey } from './keys.ts';
-import { patternLengthMax, patternsPerRoleMax, rolesPerMountMax } from './limits.ts';
+import { patternLengthMax } from './limits.ts';
 import { comparePatterns, matchesPattern, normalizePattern, validatePattern } from './workload-patterns.ts';
 import { replyWithRole } from '../roles/restore-bindings.ts';
+
+/** Maximum number of roles in a mount. A login without a role name examines all of them. */
+const rolesPerMountMax = 1_000;
+/** Maximum number of patterns in a role. */
+const patternsPerRoleMax = 64;
 
 export const spiffeRoles: RoleReader<Role> = createRoleReader(roleCodec);
 

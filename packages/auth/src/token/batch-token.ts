@@ -1,13 +1,19 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { type IssuedToken, issuedTokenCodec } from './facts.generated.ts';
-import { batchTokenLeadMsMax, batchTokenLengthMax } from './limits.ts';
+import { batchTokenLengthMax } from './limits.ts';
 import { lookupToken, type Token } from './lookup.ts';
 import type { TokenEngineRuntime } from './token-runtime.ts';
 import { shiftTokenBack } from './token-record.ts';
 import { isBlocked } from './containment/blocks.ts';
 import { getTokenLinks } from './links.ts';
 import { isCutOff } from './batch-cutoffs.ts';
+
+/**
+ * How far in the future a batch token may be dated, which allows for the clocks of different leaders. A later date
+ * comes from a wrong time or a rewind that this cluster does not know, because it was rebuilt from an older snapshot.
+ */
+const batchTokenLeadMsMax = 5 * 60_000;
 
 /** Batch token prefix that Vault clients and secret scanners recognize. */
 const batchTokenPrefix = 'hvb.';

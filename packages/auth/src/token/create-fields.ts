@@ -9,7 +9,10 @@ import {
 } from '@lockstep/contract/fields';
 import { aliasField } from '@lockstep/contract/canonical';
 import { secretField } from '@lockstep/contract/secret-fields';
-import { displayNameLengthMax, policiesPerTokenMax, tokenUsesMax } from './limits.ts';
+import { displayNameLengthMax, policiesPerTokenMax } from './limits.ts';
+
+/** Maximum use limit of a token, as in Vault. */
+export const tokenUsesMax: number = 2 ** 31 - 1;
 
 /** Request fields of `create` and `create-orphan`, named as in Vault. */
 export const createTokenFields = {

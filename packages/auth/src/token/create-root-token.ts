@@ -4,9 +4,11 @@ import type { Secret } from '@lockstep/contract/secret';
 import { generateAccessor, generateToken, deriveAccessor } from './generate-token.ts';
 import { tokenDefaults } from './facts.ts';
 import { type IssuedToken, tokenFacts } from './facts.generated.ts';
-import { saltBytes } from './limits.ts';
 import { deriveMemberPrincipal, getTokenLinks } from './links.ts';
 import { deriveTokenId } from './token-id.ts';
+
+/** Size of the secret salt. It is an HMAC-SHA256 key, so it matches the hash output size. */
+const saltBytes = 32;
 
 /** Optional properties of a new root token. */
 export interface RootTokenSettings {

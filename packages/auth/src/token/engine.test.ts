@@ -14,14 +14,9 @@ import { findInvalidatedTokens, findExpiredTokens } from './sweep-tokens.ts';
 import { tokenDefaults } from './facts.ts';
 import { type TokenFact, tokenFacts } from './facts.generated.ts';
 import { revokedTokenCleanupPrefix, saltStorageKey } from './keys.ts';
-import {
-  tokenAncestorsMax,
-  batchTokenLengthMax,
-  metaKeysMax,
-  policiesPerTokenMax,
-  tokenLengthMax,
-  tokenUsesMax,
-} from './limits.ts';
+import { tokenAncestorsMax, batchTokenLengthMax, policiesPerTokenMax, tokenLengthMax } from './limits.ts';
+import { metaKeysMax } from './token-metadata.ts';
+import { tokenUsesMax } from './create-fields.ts';
 import { authenticateToken, isTokenAlive, lookupToken, type Token, buildTokenUsedFact } from './lookup.ts';
 import { deriveTokenId } from './token-id.ts';
 

@@ -12,7 +12,7 @@ import { applyTokenFact } from './apply.ts';
 import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
 import { type TokenFact, tokenFacts } from './facts.generated.ts';
-import { batchTokenLengthMax, listedAccessorsMax, tokenLengthMax } from './limits.ts';
+import { batchTokenLengthMax, tokenLengthMax } from './limits.ts';
 import { type Token, keepIfAlive } from './lookup.ts';
 import { renewToken } from './renew-token.ts';
 import { formatTokenLookup, listInheritedPolicies } from './replies.ts';
@@ -29,6 +29,11 @@ import { revokeToken } from './revoke-token.ts';
 import type { TokenEngineRuntime } from './token-runtime.ts';
 import { accessorPrefix } from './keys.ts';
 import { sourcesFactVersion } from '@lockstep/contract/login-source';
+
+/**
+ * Maximum accessors per list response. Larger lists fail with a pagination hint instead of being truncated silently.
+ */
+const listedAccessorsMax = 100_000;
 
 const token = secretField(trimmedField(textField({ description: 'The token', default: '', max: batchTokenLengthMax })));
 const accessor = textField({ description: "The token's accessor", default: '', max: tokenLengthMax });

@@ -3,12 +3,16 @@
 import { createHmac, hash } from 'node:crypto';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { Secret } from '@lockstep/contract/secret';
-import { accessorLength, tokenRandomBytes } from './limits.ts';
 import { loadSymmetricKey } from '@lockstep/contract/symmetric-key';
 import { deriveCaller } from './caller.ts';
 import type { IssuedToken } from './facts.generated.ts';
 import { deriveTokenPrincipal } from './links.ts';
 import { deriveTokenId } from './token-id.ts';
+
+/** Random bytes in a token: 192 bits, as in Vault. */
+const tokenRandomBytes = 24;
+/** Length of an accessor in characters (142 bits, of which a stamp takes half). Accessors must also be unguessable. */
+const accessorLength = 24;
 
 type Random = (size: number) => Buffer;
 

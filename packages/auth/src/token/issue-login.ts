@@ -8,7 +8,7 @@ import { generateStampedToken } from './generate-token.ts';
 import { tokenDefaults } from './facts.ts';
 import { type IssuedToken, tokenFacts } from './facts.generated.ts';
 import { tokenStorageKey } from './keys.ts';
-import { batchPayloadBytesMax, displayNameLengthMax, policiesPerTokenMax } from './limits.ts';
+import { displayNameLengthMax, policiesPerTokenMax } from './limits.ts';
 import { buildAuthReply } from './replies.ts';
 import { toTokenMetadataPairs } from './token-metadata.ts';
 import type { TokenEngineRuntime } from './token-runtime.ts';
@@ -18,6 +18,9 @@ import { encodeNamespaceId } from '@lockstep/contract/ids';
 import { requireLinksWithinLimit } from '@lockstep/contract/provenance';
 import { appendIdentityLinks, withLinks } from './links.ts';
 import { capTtlByLinks } from '@lockstep/contract/access-grant-links';
+
+/** Maximum login data in a batch token. A login with more, such as a long certificate chain, gets a service token. */
+const batchPayloadBytesMax = 4 * 1024;
 
 /** A token issued for a login: the record to commit to the token store, and the response for the client. */
 export interface LoginToken {

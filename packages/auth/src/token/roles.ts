@@ -16,11 +16,15 @@ import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
 import { type TokenFact, type TokenRole, tokenRoleCodec } from './facts.generated.ts';
 import { tokenRoleStorageKey, rolePrefix } from './keys.ts';
-import { roleNameLengthMax, rolesListedMax } from './limits.ts';
 import type { TokenEngineRuntime } from './token-runtime.ts';
 import { toSortedNames } from '../roles/sorted-names.ts';
 import { sourcesFactVersion } from '@lockstep/contract/login-source';
 import { requireAllowList } from './deny-list.ts';
+
+/** Maximum length of a token role name. */
+const roleNameLengthMax = 128;
+/** Maximum roles in a list response without `limit`. A longer list is refused. */
+const rolesListedMax = 10_000;
 
 const route = createBuiltInRouteFactory<TokenFact>();
 const name = textField({ description: 'Name of the role', required: true, max: roleNameLengthMax });

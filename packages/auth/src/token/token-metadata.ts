@@ -1,7 +1,14 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { IssuedToken, MetaPair } from './facts.generated.ts';
-import { displayNameLengthMax, metaKeyLengthMax, metaKeysMax, metaValueLengthMax } from './limits.ts';
+import { displayNameLengthMax } from './limits.ts';
+
+/** Maximum metadata entries per token. Token metadata is copied into every audit record. */
+export const metaKeysMax = 64;
+/** Maximum length of a metadata key, in characters. */
+const metaKeyLengthMax = 128;
+/** Maximum length of a metadata value, in characters. */
+const metaValueLengthMax = 512;
 
 export function getTokenMetadata(token: IssuedToken): { readonly [key: string]: string } {
   return Object.fromEntries(token.meta.map(({ key, value }) => [key, value]));

@@ -3,12 +3,8 @@ import { createLocalError } from './failure.ts';
 
 const MiB = 1024 * 1024;
 
-/** Maximum tokens of a secret in YAML. The largest secret that a node accepts has about half as many. */
-export const secretYamlTokensMax = 200_000;
 /** Maximum size of a field, or of one resource of a cluster file in JSON. A node refuses a larger request. */
 export const requestBytesMax: number = 1.5 * MiB;
-/** Maximum size of the log that `debug` searches. */
-export const logFileBytesMax: number = 64 * MiB;
 
 /**
  * Checks the size that a text has in UTF-8.

@@ -3,7 +3,9 @@ import type { ClientOptions, JsonObject } from '../client.ts';
 import type { HttpHeaders } from '../http-exchange.ts';
 import type { SelectProxy } from '../proxy-tunnel.ts';
 import { createEndpoint, type Endpoint, resolveEndpoint } from './endpoint.ts';
-import { learnedAddressesMax } from './limits.ts';
+
+/** Maximum learned addresses. It fits two regions of five nodes while all of them are being replaced. */
+export const learnedAddressesMax = 32;
 
 export interface EndpointOptions extends ClientOptions {
   readonly skipVerify?: boolean | undefined;

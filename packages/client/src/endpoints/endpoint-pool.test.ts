@@ -3,7 +3,8 @@ import type { JsonObject } from '../client.ts';
 import type { EndpointOptions } from './endpoint-list.ts';
 import { EndpointPool, type JudgedResult } from './endpoint-pool.ts';
 import type { ReadHealth } from './endpoint-prober.ts';
-import { learnedAddressesMax, returnDelayMsMax } from './limits.ts';
+import { returnDelayMsMax } from './limits.ts';
+import { learnedAddressesMax } from './endpoint-list.ts';
 
 const at = (port: number): string => `https://127.0.0.1:${port}`;
 const member = (port: number, region = ''): JsonObject => ({ api_address: at(port), region, keys_proven: true });

@@ -5,17 +5,15 @@ import { waitAtMost } from '../waits.ts';
 import { EndpointList, type EndpointOptions, type Protocol } from './endpoint-list.ts';
 import { EndpointProber, type ProbeResult, type ReadHealth } from './endpoint-prober.ts';
 import type { Endpoint } from './endpoint.ts';
-import {
-  failoverWaitMs,
-  heartbeatLifetimeMs,
-  optionalWaitMs,
-  probeIntervalMsMin,
-  probeTimeoutMs,
-  returnDelayMsMax,
-  silenceMsMax,
-  slowEndpointMsMax,
-} from './limits.ts';
+import { heartbeatLifetimeMs, probeIntervalMsMin, probeTimeoutMs, returnDelayMsMax, silenceMsMax } from './limits.ts';
 import { MemberRefresher } from './member-refresher.ts';
+
+/** Time for which a failover waits for the probes of one region. */
+const failoverWaitMs = 2_000;
+/** The same time for DNS, or if all candidates are learned. A firewall may drop the packets to those. */
+const optionalWaitMs = 1_000;
+/** Time without a response after which a timeout moves requests away from an endpoint, even if it has a heartbeat. */
+const slowEndpointMsMax = 60_000;
 
 /**
  * Selects the endpoint of each attempt, and judges endpoints by the results.

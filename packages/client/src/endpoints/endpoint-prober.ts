@@ -2,7 +2,10 @@ import type { JsonObject } from '../client.ts';
 import { waitAtMost } from '../waits.ts';
 import type { EndpointList } from './endpoint-list.ts';
 import type { Endpoint } from './endpoint.ts';
-import { probeIntervalMsMin, probeStaggerMs, returnDelayMsMax } from './limits.ts';
+import { probeIntervalMsMin, returnDelayMsMax } from './limits.ts';
+
+/** Time that a probe runs alone before the next endpoint is also probed, as for connections in RFC 8305. */
+const probeStaggerMs = 250;
 
 export interface HealthResponse {
   readonly status: number;

@@ -1,7 +1,9 @@
 import dns, { type LookupAddress } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import type { Address } from '../addresses.ts';
-import { addressesPerNameMax } from './limits.ts';
+
+/** Maximum IP addresses that are used of one name. */
+const addressesPerNameMax = 16;
 
 /** A destination for requests. Only its pool changes the mutable fields. Times are on the pool's monotonic clock. */
 export interface Endpoint {

@@ -1,4 +1,7 @@
-import { idleMemberRefreshIntervalMs, memberRefreshDelayMs } from './limits.ts';
+/** Time from a successful request to the next read of the members. A client that closes sooner never reads them. */
+const memberRefreshDelayMs = 2_000;
+/** Interval between an idle client's reads of the members. */
+const idleMemberRefreshIntervalMs = 30_000;
 
 /**
  * Decides when a client reads the members: soon after a request, and periodically while it is idle.

@@ -1,7 +1,9 @@
 import type { X509Certificate } from 'node:crypto';
-import { candidateRootsMax } from './limits.ts';
 import { computeUsableLifetimeMs } from './refresh-loop.ts';
 import type { IssuedChain, PolledBundle, TrustBundle } from './trust-bundle.ts';
+
+/** Maximum signatures that are checked to find a chain's roots. A bundle can hold hundreds of roots with one name. */
+const candidateRootsMax = 16;
 
 export type HeldCertificate<Issued> = Issued & {
   /** Both times are by the local clock. */

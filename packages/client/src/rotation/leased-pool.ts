@@ -1,6 +1,14 @@
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { poolTestQueryRetryDelaysMs, poolTestQueryTimeoutMs, timerDelayMsMax } from './limits.ts';
+import { timerDelayMsMax } from './limits.ts';
+
+/** Time limit for the first query with new credentials. pg has no connection timeout by default. */
+const poolTestQueryTimeoutMs = 10_000;
+/**
+ * Delays between attempts of the first query with new credentials. A new account takes a moment to reach a read
+ * replica.
+ */
+const poolTestQueryRetryDelaysMs: readonly number[] = [100, 400, 1_500];
 
 /** The methods that a `Pool` of `pg` and a `Pool` of `mysql2/promise` have in common. */
 export interface DatabasePool {

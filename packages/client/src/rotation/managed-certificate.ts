@@ -5,7 +5,7 @@ import { type ChannelCredentials, experimental, type ServerCredentials, type Ver
 import type { CertificateRequest, Client } from '../client.ts';
 import { requireApplied } from '../request-error.ts';
 import { CertificateRenewer, type Identity } from './certificate-renewer.ts';
-import { caRefreshesPerCertLifetimeMin, refreshIntervalMsDefault, renewalDelayMsMin } from './limits.ts';
+import { refreshIntervalMsDefault, renewalDelayMsMin } from './limits.ts';
 import {
   type BackgroundOptions,
   invokeCallbackCatchingErrors,
@@ -24,6 +24,9 @@ import {
   splitCertificates,
   type TrustBundle,
 } from './trust-bundle.ts';
+
+/** Minimum number of trust bundle reads per certificate lifetime, so that peers learn of a new root in time. */
+const caRefreshesPerCertLifetimeMin = 10;
 
 export interface ManagedCertificateOptions extends CertificateRequest, BackgroundOptions {
   /** PKI mounts whose root certificates are trusted. Defaults to the issuing mount. */

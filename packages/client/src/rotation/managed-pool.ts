@@ -8,9 +8,13 @@ import {
   LeasedPool,
   mayIndicateRevokedDatabaseUser,
 } from './leased-pool.ts';
-import { drainTimeoutMsDefault, leaseCheckDelayAfterAuthErrorMs } from './limits.ts';
 import { type BackgroundOptions, pickRenewalDelayMs, RefreshLoop, reportError } from './refresh-loop.ts';
 import { isTransientFailure, requireAppliedOutcome, requireText, rethrowWithMessagePrefix } from './responses.ts';
+
+/** Default time that closing a pool waits for work in progress. Matches Kubernetes' termination grace period. */
+const drainTimeoutMsDefault = 30_000;
+/** Delay before a lease is checked after the database rejected its account. Limits the checks to one a second. */
+const leaseCheckDelayAfterAuthErrorMs = 1_000;
 
 export interface ManagedPoolOptions<Pool extends DatabasePool> extends BackgroundOptions {
   /** Mount path of the database engine. Defaults to `database`. */

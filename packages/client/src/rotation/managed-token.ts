@@ -9,8 +9,10 @@ import {
   reportError,
   type ScheduleTimer,
 } from './refresh-loop.ts';
-import { unverifiableTokenKeepMs } from './limits.ts';
 import { isTransientFailure } from './responses.ts';
+
+/** Time for which denials do not cause a login, if the token could not look itself up when it was new. */
+const unverifiableTokenKeepMs = 300_000;
 
 /**
  * Login path (such as `auth/approle/login`) and credentials. `data` is called for every login, because credentials such

@@ -6,12 +6,24 @@ import {
   renewalTtlFractionMin,
   retryDelayMsInitial,
   retryDelayMsMax,
-  retryLifetimeFractionMax,
   timerDelayMsMax,
-  urgentRetryDelayMsMin,
-  misdatedRenewalDelayMs,
-  wallClockCheckIntervalMs,
 } from './limits.ts';
+
+/**
+ * A failed renewal is retried within this fraction of the credential's remaining lifetime, unless that is less than the
+ * minimum.
+ */
+const retryLifetimeFractionMax = 0.25;
+const urgentRetryDelayMsMin = 1_000;
+/**
+ * Approximate time after which a credential that is dated further in the future is renewed.
+ * It also bounds the requests of a machine whose own clock is behind.
+ */
+const misdatedRenewalDelayMs = 300_000;
+/**
+ * Interval at which a long timer reads the wall clock. It bounds the delay of a renewal that fell due during a suspend.
+ */
+const wallClockCheckIntervalMs = 15_000;
 
 export interface BackgroundOptions {
   /**

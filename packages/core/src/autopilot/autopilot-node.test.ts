@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { autopilotApprovalTimeoutMs, autopilotIntervalMs, autopilotRetryMs } from '../limits.ts';
+import { autopilotIntervalMs, autopilotApprovalTimeoutMs, autopilotRetryMs } from './autopilot.ts';
 import {
   runMembershipChange,
   startTestCluster,

@@ -1,5 +1,4 @@
 import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
-import { autopilotApprovalTimeoutMs, autopilotIntervalMs, autopilotRetryMs, regionSwitchRetryMs } from '../limits.ts';
 import type { LeaderClusterView } from '../members/members-view.ts';
 import {
   type MembershipChangeRules,
@@ -15,6 +14,17 @@ import { type ClusterHealth, computeClusterHealth, type AutopilotMemberState } f
 import { type AutopilotInput, type AutopilotStep, planNextAutopilotStep } from './next-step.ts';
 import type { AutopilotRules } from './rules.ts';
 import { type HealthHistory, updateHealthHistory } from './health-history.ts';
+
+/**
+ * Interval between autopilot evaluations. Matches the status report interval (hashicorp/raft-autopilot: two seconds).
+ */
+export const autopilotIntervalMs = 1_000;
+/** How long autopilot waits for a promotion or removal to be approved and written to the audit log. */
+export const autopilotApprovalTimeoutMs = 30_000;
+/** Delay after a failed autopilot step, so that it is not retried on every evaluation. */
+export const autopilotRetryMs = 10_000;
+/** Delay after a failed step of a region switch. An operator is waiting, and writes may be slower until it ends. */
+const regionSwitchRetryMs = 1_000;
 
 /** Result of a step of autopilot. `dropped` means that the change was never proposed to Raft. */
 export type AutopilotStepOutcome =

@@ -1,7 +1,12 @@
 import { TimeMs } from '@lockstep/contract/ids';
-import { logTimePauseMsMax, logTimeSlewRate, clockStepMsMin } from '../limits.ts';
+import { clockStepMsMin } from '../limits.ts';
 import type { StateMachine } from '../port.ts';
 import type { Clock } from './timings.ts';
+
+/** Longest time for which the log time stands still to wait for the clocks. */
+const logTimePauseMsMax = 1_000;
+/** Speed of the log time while it is ahead of the clocks. A lead of one minute ends after ten minutes. */
+const logTimeSlewRate = 0.9;
 
 type AppliedTime = Pick<StateMachine, 'lastTimeMs' | 'timeOffsetMs'>;
 

@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { leaderClockSkewMsMax, voterClockReadingTtlMs } from '../limits.ts';
+import { voterClockReadingTtlMs, leaderClockSkewMsMax } from './member-clocks.ts';
 import type { ReadOutcome } from '../port.ts';
 import { TestNodes } from '../test-nodes.fixture.ts';
 

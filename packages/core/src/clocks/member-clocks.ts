@@ -1,13 +1,6 @@
 import type { NodeId, Term } from '@lockstep/contract/ids';
 import type { NodeProblemTracker } from '../members/problem-tracker.ts';
-import {
-  clockPollIntervalMs,
-  leaderClockSkewMsMax,
-  voterClockReadingTtlMs,
-  voterClockWaitMsMax,
-  clockPollRoundTripMsMax,
-  clockStepMsMin,
-} from '../limits.ts';
+import { clockStepMsMin } from '../limits.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { isVoter, tallyVotes, type Voters } from '../raft/quorum.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -15,6 +8,22 @@ import type { Membership } from '../raft/types.ts';
 import type { Clock } from './timings.ts';
 import { WallClockFilter, type WallClockFilterOptions } from './wall-clock-filter.ts';
 import { buildStepField } from './log-time.ts';
+
+/**
+ * Interval between the leader's polls of the voters' clocks. Synchronized clocks drift far less than 1 ms in this time.
+ */
+const clockPollIntervalMs = 1_000;
+/** Maximum round-trip time when polling a peer's clock. Slower responses are discarded as too imprecise. */
+const clockPollRoundTripMsMax = 2_000;
+/**
+ * Longest wait for the remaining voters' clocks if those of a quorum disagree.
+ * Requests wait too, and a voter may be down.
+ */
+const voterClockWaitMsMax = 1_000;
+/** Age after which a voter's clock reading is excluded from the median. */
+export const voterClockReadingTtlMs = 60_000;
+/** Maximum offset of the leader's clock from the voters' median before it transfers leadership. */
+export const leaderClockSkewMsMax = 60_000;
 
 /** A voter's wall clock, stored as an offset from this node's monotonic clock. */
 interface Reading {

@@ -1,6 +1,15 @@
-import { clockDriftRateMax, clockStepDelayMsMin, clockStepDelayRatio, clockStepMsMin } from '../limits.ts';
+import { clockStepMsMin } from '../limits.ts';
 import type { StateMachine } from '../port.ts';
 import type { Clock } from './timings.ts';
+
+/**
+ * Rate at which a wall clock may gain on the monotonic clock. It is 20 times the frequency tolerance of NTP (RFC 5905).
+ */
+const clockDriftRateMax = 0.01;
+/** Shortest time for which a node delays a step. It covers several polls of an NTP client, which would correct it. */
+const clockStepDelayMsMin = 5 * 60_000;
+/** A forward step is delayed for this part of its size: a day for 14 minutes, and a year for almost four days. */
+const clockStepDelayRatio = 0.01;
 
 export interface WallClockFilterOptions {
   readonly clock: Omit<Clock, 'setTimer'>;

@@ -1,10 +1,18 @@
-import {
-  diskStallCooldownElectionTimeouts,
-  hungDiskElectionTimeouts,
-  unresponsiveDiskElectionTimeouts,
-} from '../limits.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
+
+/**
+ * Length of a stall after which a leader gives up leadership unconditionally, as a number of election timeouts. It is
+ * well above the few seconds that an fsync can take on a busy shared disk.
+ */
+export const hungDiskElectionTimeouts = 10;
+/**
+ * Length of a stall after which a voter counts as unable to store, as a number of election timeouts. A silent voter
+ * counts as unreachable after the same time.
+ */
+const unresponsiveDiskElectionTimeouts = 2;
+/** How long a disk is treated as unhealthy after a stall, as a number of election timeouts. */
+export const diskStallCooldownElectionTimeouts = 5;
 
 export interface DiskStallDetectorOptions {
   readonly store: Pick<LogStore, 'stats'>;

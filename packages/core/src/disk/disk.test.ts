@@ -1,10 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import {
-  criticalFreeSpaceRatio,
-  leaderTransferRetryMs,
-  statusReportIntervalMs,
-  diskStallCooldownElectionTimeouts,
-} from '../limits.ts';
+import { criticalFreeSpaceRatio, leaderTransferRetryMs, statusReportIntervalMs } from '../limits.ts';
+import { diskStallCooldownElectionTimeouts } from './disk-stall.ts';
 import type { MemoryLogImage } from '../log/memory-log.fixture.ts';
 import type { PeerTermAndCommitIndex, PeerTermAndCommitIndexStore } from '../members/member-reports.ts';
 import type { ProposeOutcome, ReadOutcome } from '../port.ts';

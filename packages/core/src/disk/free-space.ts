@@ -1,11 +1,9 @@
-import {
-  criticalFreeSpaceRatio,
-  freeSpaceCheckIntervalMs,
-  freeSpaceHysteresisFactor,
-  freeSpaceRecoveryChecks,
-} from '../limits.ts';
+import { criticalFreeSpaceRatio, freeSpaceCheckIntervalMs, freeSpaceRecoveryChecks } from '../limits.ts';
 import type { FreeSpaceLevel } from '../peers/node-report.ts';
 import type { Clock } from '../clocks/timings.ts';
+
+/** Factor by which free space must exceed a threshold to clear the low-space or disk-full condition at once. */
+const freeSpaceHysteresisFactor = 1.1;
 
 /** Free space on the node's data disk. */
 export interface DiskSpace {

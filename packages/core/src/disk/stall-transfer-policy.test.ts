@@ -1,7 +1,8 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { defaultRaftTimings } from '../clocks/timings.ts';
-import { hungDiskElectionTimeouts, stallTransferBackoffElectionTimeouts } from '../limits.ts';
+import { stallTransferBackoffElectionTimeouts } from './stall-transfer-policy.ts';
+import { hungDiskElectionTimeouts } from './disk-stall.ts';
 import { TestNodes } from '../test-nodes.fixture.ts';
 
 const electionMs = defaultRaftTimings.tickMs * defaultRaftTimings.electionTicks;

@@ -1,12 +1,21 @@
 import type { RaftTimings } from '../clocks/timings.ts';
-import {
-  stallBeforeTransferElectionTimeouts,
-  stallDecayPerTick,
-  stallTransferBackoffElectionTimeouts,
-} from '../limits.ts';
 import { getVoters } from '../raft/core.ts';
 import { tallyVotes } from '../raft/quorum.ts';
 import type { Raft } from '../raft/raft.ts';
+
+/**
+ * How long a leader's stalled disk may keep a quorum of its followers waiting before the leader transfers leadership,
+ * as a number of election timeouts. A transfer makes the outcome of writes in flight unknown, so a brief stall is
+ * cheaper.
+ */
+const stallBeforeTransferElectionTimeouts = 1.5;
+/** Fraction of a tick that each tick without a stall subtracts from the leader's accumulated stall time. */
+const stallDecayPerTick = 0.25;
+/**
+ * How long a node that took part in a leadership transfer starts none because of a stall, as a number of election
+ * timeouts. This limits the rate of transfers if the nodes' disks are slow in turn.
+ */
+export const stallTransferBackoffElectionTimeouts = 60;
 
 /**
  * Decides when a leader with a slow disk transfers leadership.

@@ -1,5 +1,10 @@
-import { unhealthyNodeCampaignDelayFactor } from '../limits.ts';
 import { describeInability, type NodeProblem, omitSealProblems } from '../members/node-problems.ts';
+
+/**
+ * Number of election timeouts that a node waits before campaigning if it is sealed or its disk is unhealthy. The delay
+ * lets a healthier node win the election.
+ */
+export const unhealthyNodeCampaignDelayFactor = 3;
 
 /** Local conditions that determine whether a node may start an election. */
 export interface CampaignConditions {

@@ -1,5 +1,10 @@
-import { processPauseThresholdTicks } from '../limits.ts';
 import type { Clock } from '../clocks/timings.ts';
+
+/**
+ * If the tick timer takes longer than this many ticks to fire, the node assumes that its process was paused. The node
+ * then reads pending messages before running the next Raft tick.
+ */
+const processPauseThresholdTicks = 4;
 
 export interface RaftDriverLoopOptions {
   readonly clock: Clock;

@@ -8,7 +8,6 @@ import { CampaignPolicy, type CampaignConditions } from './campaign-policy.ts';
 import { type PersistedBatchResult, GroupCommit } from '../proposals/group-commit.ts';
 import { LeaderRequestService } from '../proposals/leader-requests.ts';
 import { LeaderReadiness } from './leadership.ts';
-import { raftReadyBatchesPerLoopMax } from '../limits.ts';
 import { RaftLogTimestampSource } from '../clocks/log-time.ts';
 import { MemberClockTracker } from '../clocks/member-clocks.ts';
 import { buildBootstrapMembership } from '../members/bootstrap.ts';
@@ -34,6 +33,11 @@ import { FollowerSnapshotProvider } from '../snapshot/snapshot-offers.ts';
 import { defaultRaftTimings, type RaftTimings } from '../clocks/timings.ts';
 import { StateCorruptionMonitor } from '../state/state-health-monitor.ts';
 import { RaftDriverLoop } from './driver-loop.ts';
+
+/**
+ * Maximum batches of Raft output (`Ready`) processed per loop iteration, so that timers and sockets are not starved.
+ */
+const raftReadyBatchesPerLoopMax = 16;
 
 /** Connects the pure Raft core to the log, the peers and the state machine. Created by `startNode`. */
 export class Driver {

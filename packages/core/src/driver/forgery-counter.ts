@@ -1,6 +1,11 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { forgedMessageLogIntervalMs } from '../limits.ts';
 import type { NodeOptions } from '../node-options.ts';
+
+/**
+ * Minimum interval between log lines about forged messages from one node. Such messages can arrive thousands of times
+ * per second.
+ */
+const forgedMessageLogIntervalMs = 10_000;
 
 /** Counts and logs forged messages sent with a member's TLS key. They can indicate a stolen disk. */
 export class ForgedMessageCounter {

@@ -1,7 +1,6 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { consecutiveSkippedHeartbeatsMax } from '../limits.ts';
-import { RedundantHeartbeatFilter } from './heartbeat-filter.ts';
+import { RedundantHeartbeatFilter, consecutiveSkippedHeartbeatsMax } from './heartbeat-filter.ts';
 import type { Message } from '../raft/types.ts';
 
 const n1 = NodeId(1);

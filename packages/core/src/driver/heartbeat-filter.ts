@@ -1,6 +1,11 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { consecutiveSkippedHeartbeatsMax } from '../limits.ts';
 import type { Message } from '../raft/types.ts';
+
+/**
+ * Maximum number of redundant heartbeats that the leader skips in a row. With default timings, a follower still
+ * receives at least two heartbeats per election timeout.
+ */
+export const consecutiveSkippedHeartbeatsMax = 4;
 
 /** Replication activity with one peer in one term. */
 interface PeerActivity {

@@ -1,6 +1,13 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { inboxMessagesMax, unprovenLearnerMessagesMax } from '../limits.ts';
 import type { PeerMessage } from '../peers/peers.ts';
+
+/** Maximum incoming messages per loop iteration. The excess is dropped, and Raft retransmits as needed. */
+const inboxMessagesMax = 65_536;
+/**
+ * Maximum messages per loop iteration from each learner that has not proven the cluster's keys, so that it cannot
+ * displace other peers' messages. A sealed learner sends only acknowledgements and reports.
+ */
+export const unprovenLearnerMessagesMax = 256;
 
 /**
  * Limits the number of peer messages queued for one loop iteration. Flow control normally keeps the queue below the

@@ -1,6 +1,7 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { statusReportIntervalMs, unprovenLearnerMessagesMax } from '../limits.ts';
+import { statusReportIntervalMs } from '../limits.ts';
+import { unprovenLearnerMessagesMax } from './inbox.ts';
 import {
   buildAddLearnerStep,
   buildMember,

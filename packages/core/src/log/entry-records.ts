@@ -2,8 +2,10 @@ import { crc32 } from 'node:zlib';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, Term } from '@lockstep/contract/ids';
 import type { Entry, EntryType } from '../raft/types.ts';
-import { storedEntryBytesMax } from './limits.ts';
 import { asBuffer, createCorruptionError, LogEntryKeyEncoder, readUint53, writeUint53 } from './log-records.ts';
+
+/** Maximum size of one entry. It must fit in a peer frame together with its header. */
+export const storedEntryBytesMax: number = 4 * 1024 * 1024;
 
 /*
  * Log record format. Each record is keyed by the index of its first entry:

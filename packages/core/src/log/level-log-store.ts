@@ -1,7 +1,6 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
-import { logRecordsDeletedPerBatchMax, syncedIndexSaveIntervalMs, logStoreQueueLengthMax } from './limits.ts';
 import type { LevelDbSpaceReclaimer } from './space-reclaimer.ts';
 import type { LogDatabase, WriteBatch } from './log-database.ts';
 import type { RecoveredLog } from './log-recovery.ts';
@@ -16,6 +15,20 @@ import {
 import type { LogStore, LogStoreStats } from './log-store.ts';
 import type { SyncedLogState, SyncedLogStateFile } from './synced-log-state-file.ts';
 import { PackedLogEntryStore, type RecordSizeLimits } from './record-log.ts';
+
+/**
+ * Maximum queued calls in a log store. The driver has one write and a few reads in flight, so exceeding this is a bug.
+ */
+export const logStoreQueueLengthMax = 1024;
+/**
+ * Maximum records deleted per batch after a compaction. A batch takes about 2 ms, so writes are not delayed for long.
+ */
+const logRecordsDeletedPerBatchMax = 512;
+/**
+ * Interval at which the last synced log index is saved to the MARKER file. At startup, lost entries can be detected
+ * only up to the saved index.
+ */
+const syncedIndexSaveIntervalMs = 100;
 
 interface LevelLogParts {
   readonly database: LogDatabase;

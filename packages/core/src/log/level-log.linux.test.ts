@@ -7,7 +7,7 @@ import { Level } from 'level';
 import { afterEach, describe, expect, test } from 'vitest';
 import { copyOpenLog } from './copy-open-log.fixture.ts';
 import { defaultLogStorageTuning, type LevelLogOptions, type OpenedLog, openLevelLog } from './level-log.ts';
-import { storedEntryBytesMax } from './limits.ts';
+import { storedEntryBytesMax } from './entry-records.ts';
 import {
   createBatch,
   compactLog,

@@ -9,12 +9,7 @@ import { createDriveCacheFlush, type DriveCacheFlush } from './drive-cache.ts';
 import { LevelDbLogStore } from './level-log-store.ts';
 import { getRootCauseMessage, isLevelDbCorruption } from './leveldb-error.ts';
 import { LevelDbSpaceReclaimer } from './space-reclaimer.ts';
-import {
-  diskReclaimThresholdBytes,
-  logRecordBytesMax,
-  entriesPerLogRecordMax,
-  levelDbWriteBufferBytes,
-} from './limits.ts';
+import { logRecordBytesMax, entriesPerLogRecordMax } from './limits.ts';
 import { LogDatabase } from './log-database.ts';
 import { recoverLog } from './log-recovery.ts';
 import {
@@ -32,6 +27,14 @@ import type { LogSizeIndex } from './log-sizes.ts';
 import type { LogStore, StoredLog } from './log-store.ts';
 import { type SyncedLogState, SyncedLogStateFile } from './synced-log-state-file.ts';
 import { scanLevelDb } from './scan-leveldb.ts';
+
+/**
+ * Size of LevelDB's in-memory write buffer. LevelDB holds up to two such buffers. A large buffer reduces the number of
+ * table files written.
+ */
+export const levelDbWriteBufferBytes: number = 32 * 1024 * 1024;
+/** Disk space is reclaimed once deleted log records occupy this many bytes. */
+const diskReclaimThresholdBytes = 32 * 1024 * 1024;
 
 export interface LevelLogOptions {
   /** Directory used only by this log. It is created if missing. */

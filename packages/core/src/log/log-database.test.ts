@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { levelDbWriteBufferBytes } from './limits.ts';
+import { levelDbWriteBufferBytes } from './level-log.ts';
 import { LogDatabase } from './log-database.ts';
 
 const key = Uint8Array.of(1);

@@ -2,7 +2,19 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import { Level } from 'level';
 import type { DriveCacheFlush } from './drive-cache.ts';
 import { getRootCauseMessage, isLevelDbCorruption } from './leveldb-error.ts';
-import { levelDbBlockBytes, levelDbBlockCacheBytes, logBytesPerRead, logRecordsPerRead } from './limits.ts';
+
+/**
+ * Size of LevelDB's block cache. It is small because recent entries are kept in memory, and other reads are rare and
+ * sequential.
+ */
+const levelDbBlockCacheBytes = 4 * 1024 * 1024;
+/**
+ * Size of a LevelDB table block, the unit of reading. LevelDB's default suffices because the log is read sequentially.
+ */
+const levelDbBlockBytes = 4096;
+/** Records read per LevelDB iterator call. Balances the cost of thread switches against reading too far ahead. */
+const logRecordsPerRead = 64;
+const logBytesPerRead = 1024 * 1024;
 
 /**
  * The log's LevelDB database.

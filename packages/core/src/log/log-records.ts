@@ -3,7 +3,15 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { decodeMemberList, encodeMemberList } from '../raft/member-list-codec.ts';
 import type { HardState, Membership, MemberList, SnapshotMeta } from '../raft/types.ts';
-import { clusterIdBytesMax, snapshotIdBytesMax, nodesPerStoredMemberListMax } from './limits.ts';
+
+/**
+ * Maximum length of each node list (such as the voters) in a stored membership. A longer list is treated as corrupt.
+ */
+const nodesPerStoredMemberListMax = 256;
+/** Maximum length of a stored snapshot ID. */
+const snapshotIdBytesMax = 256;
+/** Maximum length of a cluster ID. */
+const clusterIdBytesMax = 64;
 
 /*
  * Log database format. Integers in values are little-endian, and u53 is a safe integer in 8 bytes. Each value starts

@@ -1,12 +1,18 @@
 import { LogIndex, type Term } from '@lockstep/contract/ids';
 import type { Entry, HardState } from '../raft/types.ts';
-import { logRecoveryRecordsPerRead, cachedLogTailBytesMax } from './limits.ts';
 import { decodeLogRecord } from './entry-records.ts';
 import type { LogDatabase } from './log-database.ts';
 import { createCorruptionError, LogEntryKeyEncoder, decodeLogIndexFromKey, type LogMeta } from './log-records.ts';
 import { LogSizeIndex } from './log-sizes.ts';
 import type { StoredLog } from './log-store.ts';
 import type { SyncedLogState } from './synced-log-state-file.ts';
+
+/**
+ * Maximum bytes of recent entries kept in memory when the log opens. Enough to serve most followers without disk reads.
+ */
+export const cachedLogTailBytesMax: number = 8 * 1024 * 1024;
+/** Records read per iterator call while the log is validated on open. */
+const logRecoveryRecordsPerRead = 1024;
 
 /** The state that the store needs to resume writing at the end of the log. */
 export interface RecoveredLog {

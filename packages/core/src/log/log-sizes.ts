@@ -1,5 +1,10 @@
 import type { Entry } from '../raft/types.ts';
-import { logSizeSampleIntervalBytes, logSizeSampleIntervalEntries, storedEntryOverheadBytes } from './limits.ts';
+
+/** The log's size is sampled after this many entries or bytes, whichever comes first. */
+const logSizeSampleIntervalEntries = 256;
+const logSizeSampleIntervalBytes = 256 * 1024;
+/** Estimated disk space of an entry beyond its data: the record's header, its key and LevelDB's index. */
+const storedEntryOverheadBytes = 48;
 
 interface Sample {
   readonly index: number;

@@ -5,7 +5,7 @@ import { NodeId } from '@lockstep/contract/ids';
 import { afterEach, describe, expect, test } from 'vitest';
 import { copyOpenLog } from './copy-open-log.fixture.ts';
 import { openLevelLog } from './level-log.ts';
-import { logStoreQueueLengthMax } from './limits.ts';
+import { logStoreQueueLengthMax } from './level-log-store.ts';
 import {
   createBatch,
   compactLog,

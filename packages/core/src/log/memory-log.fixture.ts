@@ -1,7 +1,8 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
-import { cachedLogTailBytesMax, logStoreQueueLengthMax } from './limits.ts';
+import { cachedLogTailBytesMax } from './log-recovery.ts';
+import { logStoreQueueLengthMax } from './level-log-store.ts';
 import type { LogStore, LogStoreStats, StoredLog } from './log-store.ts';
 
 /** The contents of a simulated disk. The entries start at `snapshot.index + 1`. */

@@ -3,8 +3,10 @@ import { join } from 'node:path';
 import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import { crc32c, unmaskCrc } from './crc32c.ts';
 import { listLiveTables } from './leveldb-manifest.ts';
-import { writeAheadLogBytesMax } from './limits.ts';
 import { scanLevelDbTable } from './scan-table.ts';
+
+/** Maximum size of a LevelDB write-ahead log file that the integrity check loads into memory. */
+const writeAheadLogBytesMax = 256 * 1024 * 1024;
 
 /**
  * Verifies the write-ahead logs, the manifest and the tables of a closed LevelDB database. LevelDB itself may skip

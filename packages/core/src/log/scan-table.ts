@@ -1,8 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import { crc32c, unmaskCrc } from './crc32c.ts';
-import { levelDbTableBytesMax } from './limits.ts';
 import { LevelDbFieldReader } from './leveldb-manifest.ts';
+
+/** Maximum size of a LevelDB table file that the integrity check loads into memory. Valid tables are much smaller. */
+const levelDbTableBytesMax = 256 * 1024 * 1024;
 
 /*
  * LevelDB's tables (doc/table_format.md):

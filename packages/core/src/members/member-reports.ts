@@ -1,10 +1,13 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { statusReportIntervalMs, statusReportAgeMsMax } from '../limits.ts';
+import { statusReportIntervalMs } from '../limits.ts';
 import type { BuildInfo, NodeStatusReport } from '../peers/node-report.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { listMemberIds } from '../raft/membership.ts';
 import type { Membership } from '../raft/types.ts';
 import type { Clock } from '../clocks/timings.ts';
+
+/** Age after which a status report is ignored, because its sender is down or partitioned. */
+const statusReportAgeMsMax = 5_000;
 
 /**
  * Highest durable term and commit index (`floor`) that a peer has reported. A peer that later falls below either value

@@ -1,7 +1,7 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { learnerLagForPromotionMax } from '../limits.ts';
-import { stepsPerMembershipChangeMax } from '../raft/limits.ts';
+import { learnerLagForPromotionMax } from './plan-change.ts';
+import { stepsPerMembershipChangeMax } from '../raft/membership-codec.ts';
 import type { LeaderTransferOutcome, AppLayerRequestOutcome } from '../port.ts';
 import { TestNodes } from '../test-nodes.fixture.ts';
 import { defaultRaftTimings } from '../clocks/timings.ts';

@@ -1,5 +1,4 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import { learnerLagForPromotionMax } from '../limits.ts';
 import { changeMembership, isJointConfiguration, listMemberIds } from '../raft/membership.ts';
 import { encodeMembers, type MemberListUpdate } from '../raft/member-list-codec.ts';
 import { isRemovedMember } from '../raft/member-list.ts';
@@ -15,6 +14,9 @@ import {
   type LeaderClusterView,
 } from './members-view.ts';
 import type { NodeAbility } from './node-problems.ts';
+
+/** Maximum number of log entries by which a learner may trail the leader and still be promoted to voter. */
+export const learnerLagForPromotionMax = 1_000;
 
 /** Reason for refusing a membership change. A refused change has no effect. */
 export type MembershipRefusalReason =

@@ -2,7 +2,13 @@ import type { LogIndex } from '@lockstep/contract/ids';
 import type { Entry, Message } from '../raft/types.ts';
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
-import { entriesPerAppendMax, smallEntryCopyThresholdRatio } from './limits.ts';
+import { entriesPerAppendMax } from './limits.ts';
+
+/**
+ * Log entries are copied out of a received buffer if they occupy less than this fraction of it. Otherwise a few small
+ * cached entries would keep a large buffer in memory.
+ */
+const smallEntryCopyThresholdRatio = 0.25;
 
 /* Codec for append messages. See peer-codec.ts for the format. */
 

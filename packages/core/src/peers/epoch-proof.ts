@@ -2,9 +2,12 @@
 // ALPN and sends nothing. The server sends its proof, if it has one, and closes the connection.
 import { connect } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
-import { epochProofBytesMax, handshakeTimeoutMs } from './limits.ts';
+import { handshakeTimeoutMs } from './limits.ts';
 import type { EpochProof } from './peers.ts';
 import { peerServerName } from './pinned-credentials.ts';
+
+/** Maximum size of an epoch proof on the wire: an epoch and an HMAC-SHA256, as text. */
+const epochProofBytesMax = 128;
 
 export const epochProofProtocol = 'lockstep-epoch/1';
 

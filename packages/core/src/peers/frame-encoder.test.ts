@@ -1,8 +1,7 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { FrameEncoder } from './frame-encoder.ts';
+import { FrameEncoder, frameEncodeBufferBytesMax } from './frame-encoder.ts';
 import { type Frame, packFrames } from './pack-frames.ts';
-import { frameEncodeBufferBytesMax } from './limits.ts';
 import { encodeMessages, frameHeaderBytes } from './peer-codec.ts';
 
 /** Builds a frame of exactly `bytes` bytes that contains one proposal. */

@@ -1,7 +1,12 @@
-import { frameEncodeBufferBytesMax } from './limits.ts';
 import type { Frame } from './pack-frames.ts';
 import { encodeMessages, writeFrame } from './peer-codec.ts';
 import { toBuffer } from './peer-method.ts';
+
+/**
+ * Maximum size of the reusable encoding buffer. Typical frames under full load fit; larger ones are allocated
+ * separately.
+ */
+export const frameEncodeBufferBytesMax: number = 1 * 1024 * 1024;
 
 /**
  * Encodes frames into a reusable buffer. gRPC copies each message anyway, so a new buffer per frame would double a busy

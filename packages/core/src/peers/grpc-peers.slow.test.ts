@@ -13,14 +13,9 @@ import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { type GrpcPeers, type GrpcPeersOptions, openGrpcPeers } from './grpc-peers.ts';
 import { buildHelloFrame } from './handshake.ts';
-import {
-  appendQueueBytesMax,
-  streamsPerConnectionMax,
-  frameBytesMax,
-  peerRequestBytesMax,
-  snapshotChunkBytesMax,
-  unauthenticatedPeerConnectionsMax,
-} from './limits.ts';
+import { frameBytesMax, peerRequestBytesMax, snapshotChunkBytesMax } from './limits.ts';
+import { appendQueueBytesMax } from './sending-stream.ts';
+import { streamsPerConnectionMax, unauthenticatedPeerConnectionsMax } from './peer-server.ts';
 import { encodeHello } from './hello.ts';
 import { encodeMessages } from './peer-codec.ts';
 import type { PeerLogEvent } from './peer-log.ts';

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
 import { defaultRaftTimings } from '../clocks/timings.ts';
 import { PeerHandshakeValidator, buildHelloFrame, type PeerIdentity } from './handshake.ts';
-import { removedPeerDisconnectDelayMs, handshakeTimeoutMs } from './limits.ts';
+import { handshakeTimeoutMs } from './limits.ts';
 import { createPeerDialer, type PeerDialer } from './peer-dialer.ts';
 import { type PeerLog, RefusedConnectionLogger } from './peer-log.ts';
 import { type AuthenticatedPeerCall, openPeerServer, type PeerServer, refuseCall } from './peer-server.ts';
@@ -14,6 +14,9 @@ import { type FrameStream, SendingStream } from './sending-stream.ts';
 import { pullSnapshotFromPeer, serveSnapshot } from './snapshot-call.ts';
 import type { SnapshotPullHandlers, SnapshotDownloader, SnapshotSource } from './snapshot-transfer.ts';
 import { RejectedByPeerError } from './fencing-refusal.ts';
+
+/** Delay before a removed node's connections are closed, so that its final response is delivered. */
+const removedPeerDisconnectDelayMs = 1000;
 
 export interface GrpcPeersOptions {
   readonly self: PeerIdentity;

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import {
+  HandshakeLimiter,
+  handshakeRateLimitWindowMs,
   eventLoopBusyThreshold,
   handshakesPerWindowMax,
   handshakesPerWindowWhenBusyMax,
-  handshakeRateLimitWindowMs,
   handshakeLimitExemptionTtlMs,
   rateLimitExemptNetworksMax,
-} from './limits.ts';
-import { HandshakeLimiter } from './handshake-limiter.ts';
+} from './handshake-limiter.ts';
 
 test('lowers the per-network limit while the node is busy', () => {
   let nowMs = handshakeRateLimitWindowMs;

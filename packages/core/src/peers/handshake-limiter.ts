@@ -1,12 +1,23 @@
 import { performance } from 'node:perf_hooks';
-import {
-  eventLoopBusyThreshold,
-  handshakesPerWindowMax,
-  handshakesPerWindowWhenBusyMax,
-  handshakeRateLimitWindowMs,
-  handshakeLimitExemptionTtlMs,
-  rateLimitExemptNetworksMax,
-} from './limits.ts';
+
+/** Period over which TLS handshakes are counted and load is measured. It is much shorter than an election timeout. */
+export const handshakeRateLimitWindowMs = 250;
+/** Event loop utilization above which a node is considered busy. */
+export const eventLoopBusyThreshold = 0.9;
+/**
+ * Maximum TLS handshakes per source network in one rate-limit window. At 1.6 ms each, they take less than half an
+ * election timeout in total.
+ */
+export const handshakesPerWindowMax = 300;
+/**
+ * Maximum TLS handshakes per source network in one rate-limit window while the node is busy. This many handshakes take
+ * about a third of the window's CPU time.
+ */
+export const handshakesPerWindowWhenBusyMax = 50;
+/** How long a source network is exempt from the TLS handshake rate limit after one of its clients authenticates. */
+export const handshakeLimitExemptionTtlMs = 120_000;
+/** Maximum networks exempt from the handshake limit. Each uses about 100 bytes. */
+export const rateLimitExemptNetworksMax = 10_000;
 
 /** The clock and the load of a thread. */
 export interface EventLoopMonitor {

@@ -1,9 +1,12 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { peerProtocolVersionMax, peerProtocolVersionMin } from './limits.ts';
 import { decodeHello, encodeHello, type PeerHello } from './hello.ts';
 import type { PeerAddress } from './peers.ts';
 import { RejectedByPeerError } from './fencing-refusal.ts';
+
+/** Oldest supported peer protocol version. */
+const peerProtocolVersionMin = 4;
+const peerProtocolVersionMax = 4;
 
 /** Identity that this node presents to its peers. */
 export interface PeerIdentity {

@@ -1,6 +1,8 @@
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
-import { encodedClusterIdBytesMax } from './limits.ts';
+
+/** Maximum length of a cluster id. */
+export const encodedClusterIdBytesMax = 64;
 
 /*
  * Wire format of the handshake message.

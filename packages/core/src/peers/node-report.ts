@@ -4,7 +4,13 @@ import type { NodeProblem } from '../members/node-problems.ts';
 import { clusterMembersMax, regionNameBytesMax } from '../raft/limits.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
-import { versionStringBytesMax, stateDigestBytesMax } from './limits.ts';
+
+/**
+ * Maximum size of a state digest. A digest holds a 256-bit hash and a key version, which need about half of this limit.
+ */
+export const stateDigestBytesMax = 80;
+/** Maximum length of a build's version string, including suffixes. */
+const versionStringBytesMax = 64;
 
 /**
  * Free-space level. `low` is a warning, `full` blocks client writes, and `exhausted` blocks all but essential writes.

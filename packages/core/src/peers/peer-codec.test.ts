@@ -10,17 +10,15 @@ import type { LeaderResponse, LeaderRequest } from './leader-messages.ts';
 import {
   entriesPerAppendMax,
   frameBytesMax,
-  encodedClusterIdBytesMax,
   nodeIdsPerMemberListMax,
   frameMessagesMax,
   encodedSnapshotIdBytesMax,
-  transactionsPerProposalMax,
-  stateDigestBytesMax,
   leaderErrorMessageBytesMax,
   snapshotChunkBytesMax,
 } from './limits.ts';
-import { decodeHello, encodeHello } from './hello.ts';
-import { decodeMessages, getEncodedSize, encodeMessages } from './peer-codec.ts';
+import { stateDigestBytesMax } from './node-report.ts';
+import { decodeHello, encodeHello, encodedClusterIdBytesMax } from './hello.ts';
+import { decodeMessages, getEncodedSize, encodeMessages, transactionsPerProposalMax } from './peer-codec.ts';
 import type { NodeStatusReport } from './node-report.ts';
 import type { PeerMessage } from './peers.ts';
 import {

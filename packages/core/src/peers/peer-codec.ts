@@ -10,11 +10,14 @@ import {
 import { readHealthMessage, writeHealthMessage } from './health-codec.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
-import { frameBytesMax, frameMessagesMax, transactionsPerProposalMax } from './limits.ts';
+import { frameBytesMax, frameMessagesMax } from './limits.ts';
 import type { PeerMessage } from './peers.ts';
 import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
 import { readReason, writeReason } from './refusal-codec.ts';
 import { readTimeMessage, writeTimeMessage } from './time-codec.ts';
+
+/** Maximum transactions per `propose` message, far above a follower's largest batch. */
+export const transactionsPerProposalMax = 16_384;
 
 /*
  * Peer frame format. Integers are little-endian, and u53 is a safe integer in 8 bytes.

@@ -1,9 +1,15 @@
 import { Client } from '@grpc/grpc-js';
 import type { NodeId } from '@lockstep/contract/ids';
 import { defaultRaftTimings } from '../clocks/timings.ts';
-import { flowControlWindowBytes, frameBytesMax, peerRequestBytesMax } from './limits.ts';
+import { frameBytesMax, peerRequestBytesMax } from './limits.ts';
 import type { PeerAddress } from './peers.ts';
 import { createPeerTlsContext, peerServerName, type PeerTls, PinnedCredentials } from './pinned-credentials.ts';
+
+/**
+ * HTTP/2 flow-control window of the gRPC client, which is the side that receives peer messages. The server's window is
+ * fixed at 64 KiB.
+ */
+const flowControlWindowBytes = 8 * 1024 * 1024;
 
 /** Opens connections to one peer, and authenticates the peer by the hash of its TLS public key. */
 export interface PeerDialer {

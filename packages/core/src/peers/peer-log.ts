@@ -1,5 +1,7 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { refusedConnectionLogsPerSecondMax } from './limits.ts';
+
+/** Maximum number of refused connections logged per second, so that unauthenticated clients cannot flood the log. */
+const refusedConnectionLogsPerSecondMax = 10;
 
 /** Log event of the peer transport. In a `refused` event, `node` is set if the certificate identified a known node. */
 export type PeerLogEvent =

@@ -5,15 +5,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { BoundedConnectionSet, getNetworkPrefix, formatRemoteAddress } from '@lockstep/net/bounded-connections';
 import { withErrorHandler } from './with-error-handler.ts';
 import { catchGrpcStreamErrors } from './catch-stream-errors.ts';
-import {
-  streamsPerConnectionMax,
-  frameBytesMax,
-  handshakeTimeoutMs,
-  peerConnectionsMax,
-  peerRequestBytesMax,
-  http2SessionMemoryMegabytesMax,
-  unauthenticatedPeerConnectionsMax,
-} from './limits.ts';
+import { frameBytesMax, handshakeTimeoutMs, peerRequestBytesMax, http2SessionMemoryMegabytesMax } from './limits.ts';
 import { epochProofProtocol, sendEpochProof } from './epoch-proof.ts';
 import type { EpochProof } from './peers.ts';
 import { FrameEncoder } from './frame-encoder.ts';
@@ -25,6 +17,13 @@ import { getPresentedKeyPin } from './peer-pin.ts';
 import type { PeerTls } from './pinned-credentials.ts';
 import type { FrameStream, OutgoingFrame } from './sending-stream.ts';
 import { peerRejectionToGrpcMetadata, RejectedByPeerError } from './fencing-refusal.ts';
+
+/** Maximum streams per connection. Covers the message stream, snapshot transfers and streams that are still closing. */
+export const streamsPerConnectionMax = 8;
+/** Maximum authenticated connections on the peer port. Each peer needs two. */
+const peerConnectionsMax = 256;
+/** Maximum unauthenticated connections on the peer port. A member uses one only during its handshake. */
+export const unauthenticatedPeerConnectionsMax = 128;
 
 /** A call from a node whose certificate was checked. */
 export interface AuthenticatedPeerCall<Call> {

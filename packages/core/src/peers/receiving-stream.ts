@@ -4,13 +4,17 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { fetchEpochProof } from './epoch-proof.ts';
 import { requireMessagesMatchConnection } from './pack-frames.ts';
 import { buildHelloFrame, type PeerIdentity } from './handshake.ts';
-import { handshakeTimeoutMs, reconnectDelayMsMax, reconnectDelayMsMin } from './limits.ts';
+import { handshakeTimeoutMs } from './limits.ts';
 import { decodeMessages } from './peer-codec.ts';
 import type { PeerDialer } from './peer-dialer.ts';
 import type { PeerLog } from './peer-log.ts';
 import { passThroughBuffer, receiveMethodPath, toBuffer } from './peer-method.ts';
 import type { PeerAddress, PeerEvents } from './peers.ts';
 import { readMacFromGrpcMetadata, parseRejectionByPeer } from './fencing-refusal.ts';
+
+/** Bounds of the exponential reconnect backoff. Jitter shortens each delay by up to half. */
+const reconnectDelayMsMin = 50;
+const reconnectDelayMsMax = 2000;
 
 export interface ReceivingStreamOptions {
   readonly self: PeerIdentity;

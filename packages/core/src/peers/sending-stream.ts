@@ -1,9 +1,15 @@
 import { status, type ServerDuplexStream } from '@grpc/grpc-js';
 import type { NodeId } from '@lockstep/contract/ids';
 import { type Frame, packFrames } from './pack-frames.ts';
-import { appendQueueBytesMax, peerQueueBytesMax } from './limits.ts';
+import { peerQueueBytesMax } from './limits.ts';
 import type { PeerLog } from './peer-log.ts';
 import type { PeerMessage } from './peers.ts';
+
+/**
+ * Send queue size per peer above which new entries are dropped. Raft retransmits them, so queueing would only add
+ * latency.
+ */
+export const appendQueueBytesMax: number = 16 * 1024 * 1024;
 
 /** A frame that is not yet encoded, or an encoded handshake message. */
 export type OutgoingFrame = Frame | Uint8Array;

@@ -1,7 +1,11 @@
 import { assert } from '@lockstep/contract/errors';
-import { logWriteBytesMax } from '../limits.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { Message, PersistBatch } from '../raft/types.ts';
+
+/**
+ * Maximum size of one batched log write. Small enough that even a slow disk syncs it well within an election timeout.
+ */
+const logWriteBytesMax = 8 * 1024 * 1024;
 
 interface PendingBatch {
   readonly batch: PersistBatch;

@@ -1,10 +1,16 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { pendingAdminRequestsMax, nodeRemovalConfirmationTimeoutMs, transactionBytesMax } from '../limits.ts';
+import { pendingAdminRequestsMax, transactionBytesMax } from '../limits.ts';
 import type { LeaderRefusalReason, LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { AppLayerRequestToMember } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
+
+/**
+ * How long a node waits for a peer to confirm that the node was removed from the cluster. Used when the leader's
+ * response to the removal request is lost.
+ */
+const nodeRemovalConfirmationTimeoutMs = 5_000;
 
 export type LeaderRequestOutcome = LeaderResponse | { readonly kind: 'unknown' };
 type Done = (outcome: LeaderRequestOutcome) => void;

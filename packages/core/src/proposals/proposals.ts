@@ -2,15 +2,7 @@ import { assert } from '@lockstep/contract/errors';
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import type { LeaderReadiness } from '../driver/leadership.ts';
-import {
-  controlEntryBytesMax,
-  entryPlaintextBytesMax,
-  queuedProposalBytesMax,
-  pendingForwardedProposalsMax,
-  queuedProposalsMax,
-  transactionBytesMax,
-  transactionsPerEntryMax,
-} from '../limits.ts';
+import { queuedProposalsMax, transactionBytesMax } from '../limits.ts';
 import type { RaftLogTimestampSource } from '../clocks/log-time.ts';
 import type { LeaderRefusalReason, LeaderResponse } from '../peers/leader-messages.ts';
 import type { PeerMessage, RequestRefusalReason } from '../peers/peers.ts';
@@ -18,6 +10,20 @@ import type { ProposeOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { ProposeResult } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
+
+/**
+ * Maximum size of a Raft log entry before encryption. An entry of this size fits in one network frame and syncs to disk
+ * in under 20 ms.
+ */
+const entryPlaintextBytesMax = 2 * 1024 * 1024;
+/** Maximum size of a control entry that the leader proposes. That of a restore carries up to 3.75 MiB of blocks. */
+const controlEntryBytesMax = 3.875 * 1024 * 1024;
+/** Maximum transactions per entry. Their proposers limit the cost of applying them. */
+const transactionsPerEntryMax = 1024;
+/** Maximum total size of queued transactions. It is small because they are held in memory as plaintext. */
+const queuedProposalBytesMax = 32 * 1024 * 1024;
+/** Maximum forwarded transactions awaiting the leader's response. Matches the leader's queue limit. */
+const pendingForwardedProposalsMax = 16_384;
 
 type Done = (outcome: ProposeOutcome) => void;
 type PeerOutcome = Extract<PeerMessage, { kind: 'proposed' }>['outcome'];

@@ -1,12 +1,18 @@
 import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
 import type { LeaderReadiness } from '../driver/leadership.ts';
-import { queuedFollowerReadsMax, readIndexRoundsInFlightMax, readsWaitingMax } from '../limits.ts';
 import type { RaftLogTimestampSource } from '../clocks/log-time.ts';
 import type { PeerMessage, RequestRefusalReason } from '../peers/peers.ts';
 import type { ReadOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Message, ReadIndexResult } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
+
+/** Maximum number of reads waiting for a Raft read index. Set higher than the API's limit on concurrent requests. */
+const readsWaitingMax = 65_536;
+/** Maximum in-flight ReadIndex rounds per node. More rounds would add heartbeats without reducing latency. */
+const readIndexRoundsInFlightMax = 4;
+/** Maximum number of followers' read requests that a new leader queues until it commits its first entry. */
+const queuedFollowerReadsMax = 1024;
 
 type PeerOutcome = Extract<PeerMessage, { kind: 'read-index-reply' }>['outcome'];
 

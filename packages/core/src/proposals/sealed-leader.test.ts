@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { unhealthyNodeCampaignDelayFactor } from '../limits.ts';
+import { unhealthyNodeCampaignDelayFactor } from '../driver/campaign-policy.ts';
 import type { ProposeOutcome, ReadOutcome } from '../port.ts';
 import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 import { defaultRaftTimings } from '../clocks/timings.ts';

@@ -43,16 +43,6 @@ export const defaultRaftLimits: RaftLimits = {
 /** Bytes added to each entry's size to account for its overhead, so that empty entries also count toward limits. */
 export const entryOverheadBytes: number = 32;
 
-/**
- * Maximum steps in one membership change. Practical clusters have at most nine voters and add learners one at a time.
- */
-export const stepsPerMembershipChangeMax: number = 32;
-
-/**
- * Maximum size of a membership change's payload, which holds the addresses and TLS key hashes of the affected nodes.
- */
-export const membershipChangePayloadBytesMax: number = 64 * KiB;
-
 /** Maximum number of cluster members. The peer protocol and the log store have the same limit. */
 export const clusterMembersMax: number = 256;
 
@@ -61,20 +51,5 @@ export const clusterMembersMax: number = 256;
  */
 export const removedMemberRecordsMax: number = 256;
 
-/** Maximum length of a member's name. */
-export const memberNameBytesMax: number = 64;
-
-/** Maximum length of a member's address: a 253-byte host name plus scheme and port. */
-export const memberAddressBytesMax: number = 320;
-
-/** Maximum length of a member's public key hash, which is a SHA-256 hash in hexadecimal. */
-export const memberKeyHashBytesMax: number = 64;
-
 /** Maximum length of a region's name. */
 export const regionNameBytesMax: number = 63;
-
-/**
- * Maximum unconfirmed ReadIndex rounds that ask only a quorum.
- * A longer backlog suggests that one of its voters is slow, so further rounds ask all voters.
- */
-export const narrowReadRoundsMax = 2;

@@ -1,14 +1,16 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { clusterMembersMax, removedMemberRecordsMax } from './limits.ts';
 import {
-  memberAddressBytesMax,
+  decodeMembers,
+  decodeMemberList,
+  encodeMembers,
+  encodeMemberList,
   memberNameBytesMax,
+  memberAddressBytesMax,
   memberKeyHashBytesMax,
-  clusterMembersMax,
-  removedMemberRecordsMax,
-} from './limits.ts';
-import { decodeMembers, decodeMemberList, encodeMembers, encodeMemberList } from './member-list-codec.ts';
+} from './member-list-codec.ts';
 import type { Member, MemberList } from './types.ts';
 
 const u53 = fc.maxSafeNat();

@@ -1,14 +1,14 @@
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { ByteReader, ByteWriter } from './bytes.ts';
-import {
-  memberAddressBytesMax,
-  memberNameBytesMax,
-  memberKeyHashBytesMax,
-  clusterMembersMax,
-  regionNameBytesMax,
-  removedMemberRecordsMax,
-} from './limits.ts';
+import { clusterMembersMax, regionNameBytesMax, removedMemberRecordsMax } from './limits.ts';
 import type { Member, MemberList, PrimaryRegionRecord, RemovedMember } from './types.ts';
+
+/** Maximum length of a member's name. */
+export const memberNameBytesMax: number = 64;
+/** Maximum length of a member's address: a 253-byte host name plus scheme and port. */
+export const memberAddressBytesMax: number = 320;
+/** Maximum length of a member's public key hash, which is a SHA-256 hash in hexadecimal. */
+export const memberKeyHashBytesMax: number = 64;
 
 /*
  *   context   := nothing | format:u8 count:u16 member*                  the members that a change adds or updates

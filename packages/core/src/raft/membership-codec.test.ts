@@ -1,7 +1,11 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { membershipChangePayloadBytesMax, stepsPerMembershipChangeMax } from './limits.ts';
-import { decodeMembershipChange, encodeMembershipChange } from './membership-codec.ts';
+import {
+  decodeMembershipChange,
+  encodeMembershipChange,
+  stepsPerMembershipChangeMax,
+  membershipChangePayloadBytesMax,
+} from './membership-codec.ts';
 import type { MembershipChange, MembershipStep } from './types.ts';
 
 const step: MembershipStep = { kind: 'add-voter', node: NodeId(7) };

@@ -1,7 +1,15 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
-import { membershipChangePayloadBytesMax, stepsPerMembershipChangeMax } from './limits.ts';
 import type { MembershipChange, MembershipStep } from './types.ts';
+
+/**
+ * Maximum steps in one membership change. Practical clusters have at most nine voters and add learners one at a time.
+ */
+export const stepsPerMembershipChangeMax: number = 32;
+/**
+ * Maximum size of a membership change's payload, which holds the addresses and TLS key hashes of the affected nodes.
+ */
+export const membershipChangePayloadBytesMax: number = 64 * 1024;
 
 /**
  * Format version of `membership` entries. Layout: version, transition, step count, each step's kind and node ID (8

@@ -1,7 +1,12 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import { narrowReadRoundsMax } from './limits.ts';
 import { computeQuorumIndex, isVoter, tallyVotes, type Voters } from './quorum.ts';
 import type { ReadIndexResult } from './types.ts';
+
+/**
+ * Maximum unconfirmed ReadIndex rounds that ask only a quorum.
+ * A longer backlog suggests that one of its voters is slow, so further rounds ask all voters.
+ */
+const narrowReadRoundsMax = 2;
 
 /** A batch of reads that is confirmed once a quorum acknowledges the heartbeat with sequence number `position`. */
 interface ReadRound {

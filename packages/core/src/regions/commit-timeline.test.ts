@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { commitTimelineErrorRatio } from '../limits.ts';
-import { CommitTimeline } from './commit-timeline.ts';
+import { CommitTimeline, commitTimelineErrorRatio } from './commit-timeline.ts';
 
 test('measures a lag from the first missing entry, not from the last stored one', () => {
   const timeline = new CommitTimeline();

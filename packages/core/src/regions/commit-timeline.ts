@@ -1,4 +1,7 @@
-import { commitTimelineErrorRatio, commitTimelineSamplesBetweenMerges } from '../limits.ts';
+/** Fraction by which a replication lag in seconds may be overstated, because old commit times are merged. */
+export const commitTimelineErrorRatio: number = 1 / 16;
+/** Number of commit times that are recorded between two merges. */
+const commitTimelineSamplesBetweenMerges = 256;
 
 /** The entries after the previous span, up to `index`, were committed between the two times. */
 interface Span {

@@ -2,8 +2,13 @@ import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { type InFlightFrame, MemoryNetwork } from '../peers/memory-peers.fixture.ts';
 import type { SnapshotPullHandlers, SnapshotDownloader, SnapshotSource } from '../peers/snapshot-transfer.ts';
-import { snapshotPullAttemptsMax, snapshotPullIdleTimeoutMs, snapshotPullRetryMs } from './limits.ts';
-import { type SnapshotPullOptions, startSnapshotPull } from './snapshot-pull.ts';
+import {
+  type SnapshotPullOptions,
+  startSnapshotPull,
+  snapshotPullAttemptsMax,
+  snapshotPullIdleTimeoutMs,
+  snapshotPullRetryMs,
+} from './snapshot-pull.ts';
 
 const n1 = NodeId(1);
 const n2 = NodeId(2);

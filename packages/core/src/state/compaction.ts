@@ -1,17 +1,23 @@
 import { LogIndex } from '@lockstep/contract/ids';
 import type { EntryApplier } from './apply-feed.ts';
-import {
-  logCompactionIntervalBytes,
-  logCompactionIntervalEntries,
-  retainedLogBytesMax,
-  retainedLogEntriesMax,
-  retainedLogExcessRatioMax,
-} from '../limits.ts';
 import { LogSizeIndex } from '../log/log-sizes.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { Entry, SnapshotMeta } from '../raft/types.ts';
+
+/** Number of applied entries that triggers a Raft log compaction. etcd and hashicorp/raft use similar values. */
+const logCompactionIntervalEntries = 10_000;
+/** Number of bytes of applied entries that triggers a Raft log compaction. */
+const logCompactionIntervalBytes = 64 * 1024 * 1024;
+/**
+ * Maximum number and size of the applied entries that a node retains for lagging followers. They bound the time that a
+ * node needs to verify its log at startup. The disk budget usually sets a lower size.
+ */
+const retainedLogEntriesMax = 250_000;
+const retainedLogBytesMax = 2048 * 1024 * 1024;
+/** The log is also compacted when it exceeds its retained size by this fraction, so that a small limit is kept. */
+const retainedLogExcessRatioMax = 0.25;
 
 /** Thresholds for log compaction, and the most entries to keep. The simulator uses small values. */
 export interface CompactionPolicy {

@@ -1,8 +1,13 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { stateDigestsKeptPerPeerMax } from '../limits.ts';
 import type { StateDigestAtIndex } from '../peers/node-report.ts';
 import type { StateMachine } from '../port.ts';
 import type { Membership } from '../raft/types.ts';
+
+/**
+ * Number of recent state hashes kept for each peer. Keeping several lets two nodes find a common log index at which to
+ * compare their states.
+ */
+const stateDigestsKeptPerPeerMax = 16;
 
 export interface StateDigestCheckerOptions {
   readonly id: NodeId;

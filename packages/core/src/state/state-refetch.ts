@@ -1,11 +1,13 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
-import { snapshotRequestIntervalMs } from '../limits.ts';
 import type { NodeProblemTracker } from '../members/problem-tracker.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { SnapshotMeta } from '../raft/types.ts';
 import type { SnapshotInstaller } from '../snapshot/snapshot-install.ts';
 import { OutgoingSnapshots, type OutgoingSnapshotsOptions } from '../snapshot/outgoing-snapshots.ts';
+
+/** Interval between snapshot requests by a node with a corrupt state. */
+export const snapshotRequestIntervalMs = 3_000;
 
 export interface CorruptStateRecoveryOptions extends OutgoingSnapshotsOptions {
   readonly id: NodeId;

@@ -1,6 +1,7 @@
 import { LogIndex } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { snapshotRequestIntervalMs, statusReportIntervalMs } from '../limits.ts';
+import { statusReportIntervalMs } from '../limits.ts';
+import { snapshotRequestIntervalMs } from './state-refetch.ts';
 import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 import { defaultRaftTimings } from '../clocks/timings.ts';
 

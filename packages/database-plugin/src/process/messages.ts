@@ -1,6 +1,8 @@
 import type { Duplex } from 'node:stream';
 import { tryParseJsonObject } from '@lockstep/contract/json';
-import { pluginMessageLengthMax } from '../limits.ts';
+
+/** Maximum characters per plugin message. Fits 100,000 usernames, yet parses without stalling other requests. */
+const pluginMessageLengthMax = 8 * 1024 * 1024;
 
 export type PluginMessage = { readonly [name: string]: unknown };
 

@@ -14,9 +14,13 @@ import {
   pluginRestartDelayMs,
   pluginStartTimeoutMs,
 } from '@lockstep/plugin-host/limits';
-import { pluginHeapMebibytesMax, scriptPluginBytesMax } from '../limits.ts';
 import { createPluginUnavailableError, awaitPluginCall } from '@lockstep/plugin-host/go-plugin/await-plugin';
 import { type PluginMessage, readMessages, sendMessage } from './messages.ts';
+
+/** Maximum size of a script plugin, including bundled drivers. */
+const scriptPluginBytesMax = 4 * 1024 * 1024;
+/** Heap limit of a script plugin's process. */
+const pluginHeapMebibytesMax = 256;
 
 export interface PluginOptions {
   /** Destination of a script plugin's stdout and stderr. Defaults to `ignore`, because they may contain passwords. */

@@ -2,8 +2,10 @@ import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { PluginProtocol } from '@lockstep/plugin-host/go-plugin/handshake';
 import { VaultPlugin } from '@lockstep/plugin-host/go-plugin/vault-plugin';
 import type { DatabaseKind } from '../database.ts';
-import { pluginResponseBytesMax } from '../limits.ts';
 import { VaultPluginDatabase } from './vault-database.ts';
+
+/** Maximum size of a gRPC response from a Vault plugin. */
+const pluginResponseBytesMax = 1024 * 1024;
 
 /** Version 5 serves one connection per process, and version 6 supports multiplexing. */
 export const databaseProtocol: PluginProtocol = {

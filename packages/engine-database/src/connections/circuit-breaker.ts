@@ -1,6 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import { probeWaitMs, slowCallProbeIntervalMs } from '../limits.ts';
+
+/** Interval between probes of a database while a call to it is pending. A healthy database answers in milliseconds. */
+const slowCallProbeIntervalMs = 2_000;
+/** Time after the start of a probe during which calls wait for it, so that a recovered database is used at once. */
+const probeWaitMs = 1_000;
 
 /**
  * Refuses calls to a database that is unavailable, so that clients do not wait for their deadlines.

@@ -2,8 +2,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { queryObjects } from 'node:v8';
 import { expect, test } from 'vitest';
-import { requestsWaitingForConnectionMax } from '../limits.ts';
-import { ConnectionPool, type PooledConnection } from './connection-pool.ts';
+import { ConnectionPool, type PooledConnection, requestsWaitingForConnectionMax } from './connection-pool.ts';
 
 class FakeConnection implements PooledConnection {
   state: 'open' | 'broken' | 'closed' | 'destroyed' = 'open';

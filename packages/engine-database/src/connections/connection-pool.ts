@@ -1,7 +1,11 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { withDatabaseDriverErrorHandler } from '@lockstep/contract/driver-errors';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import { idleConnectionTimeoutMs, requestsWaitingForConnectionMax } from '../limits.ts';
+
+/** Time after which an idle connection is closed. */
+const idleConnectionTimeoutMs = 60_000;
+/** Maximum requests waiting for a connection, per node and database. Further requests are rejected immediately. */
+export const requestsWaitingForConnectionMax = 1_000;
 
 /** A driver connection that `ConnectionPool` can manage. */
 export interface PooledConnection {

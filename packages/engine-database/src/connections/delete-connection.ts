@@ -2,8 +2,10 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import type { DatabaseFact } from '../facts.generated.ts';
 import { deletedConnectionStoragePrefix } from '../keys.ts';
-import { deletedConnectionExtraRetentionMs } from '../limits.ts';
 import { findConnection } from './find-connection.ts';
+
+/** Time that a deleted connection is retained beyond the maximum lease TTL, for retries of failed revocations. */
+const deletedConnectionExtraRetentionMs = 7 * 24 * 3_600_000;
 
 /**
  * Deletes a connection. Its settings are retained until its last lease is revoked, so that no account is left behind.

@@ -2,8 +2,12 @@ import { parseDuration, tryParseDuration } from '@lockstep/contract/duration';
 import { fieldError } from '@lockstep/contract/errors';
 import { parseBoolean } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { openConnectionsDefault, openConnectionsMax } from '../limits.ts';
 import type { ConnectionPoolLimits } from './connection-pool.ts';
+
+/** Default for `max_open_connections`, per node and database, as in Vault. */
+const openConnectionsDefault = 4;
+/** Upper bound of `max_open_connections`. */
+const openConnectionsMax = 1_000;
 
 /** Returns a connection setting as a string, empty if unset. Accepts numbers too, because Vault clients send both. */
 export function readStringSetting(fields: JsonObject, name: string): string {

@@ -1,7 +1,13 @@
 import type { Database } from '@lockstep/database-plugin/database';
-import { pooledProbeTimeoutMs, probeTimeoutMs } from '../limits.ts';
 import { CircuitBreaker } from './circuit-breaker.ts';
 import { withConnectTimeout } from '@lockstep/database-connection/connect-timeout';
+
+/** Time that a probe allows for a pooled connection, before it opens a new one. Slow statements may occupy the pool. */
+const pooledProbeTimeoutMs = 1_000;
+/**
+ * Timeout of a probe on a new connection. The connect timeout usually ends it earlier; this allows for several hosts.
+ */
+const probeTimeoutMs = 30_000;
 
 /** A database with the circuit breaker that watches its calls. */
 export interface MonitoredDatabase {

@@ -26,7 +26,11 @@ import { buildSubjectName } from '@lockstep/x509/subject';
 import { writeCertificateOffloaded } from '@lockstep/x509/sign-offloaded';
 import { requireClassicalKey } from '@lockstep/x509/public-key';
 import type { Setting } from '../facts.generated.ts';
-import { caCertificateBytesMax, certificateBackdatedMs } from '../limits.ts';
+
+/** Maximum DER size of the CA certificate that issues client certificates. */
+const caCertificateBytesMax = 16 * 1_024;
+/** Amount by which client certificates are backdated, to tolerate a server with a slow clock. */
+const certificateBackdatedMs = 30_000;
 
 export interface ClientCertificate {
   /** PEM-encoded certificate. */

@@ -9,14 +9,16 @@ import {
 } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import { type DatabaseFact, leasedUserCodec } from '../facts.generated.ts';
-import {
-  accountExpiryGracePeriodMs,
-  extraOrphanedAccountScanIntervalMsMin,
-  accountCreationDurationMsMax,
-} from '../limits.ts';
+import { accountExpiryGracePeriodMs, accountCreationDurationMsMax } from '../limits.ts';
 import { findRole } from '../roles/find-role.ts';
 import { resolveDatabaseUsername } from './resolve-username.ts';
 import { allowWithdrawnPlugin } from '../databases.ts';
+
+/**
+ * Minimum interval between one-time scans for accounts that have no lease. Such a scan is scheduled when a lease is
+ * revoked just after it was issued.
+ */
+const extraOrphanedAccountScanIntervalMsMin = 10_000;
 
 /** Renews a lease. Extends the account in the database first, so that it never expires before its lease. */
 export async function renewLeasedUser(

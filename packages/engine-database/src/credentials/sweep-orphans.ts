@@ -6,8 +6,12 @@ import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { leasedUserStorageKey } from '../keys.ts';
-import { orphanedAccountScanBatchSize, orphanedAccountsPerScanMax } from '../limits.ts';
 import { listUsernameKeys, usernameHasValidHmacTag } from '@lockstep/username-template/tagged-usernames';
+
+/** Maximum number of accounts without a lease that one scan drops. The rest are left for the next scan. */
+const orphanedAccountsPerScanMax = 1_000;
+/** Number of usernames to check before the scan for orphaned accounts yields to the event loop. */
+const orphanedAccountScanBatchSize = 50;
 
 /**
  * Drops accounts that Lockstep created but that have no lease. A delayed create call or a snapshot restore can leave

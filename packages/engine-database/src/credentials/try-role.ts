@@ -6,11 +6,17 @@ import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { openDatabase, verifyLogin } from '../connections/open-databases.ts';
 import { isUnsent } from '../connections/unsent-error.ts';
 import { type DatabaseFact, leasedUserCodec, type Role } from '../facts.generated.ts';
-import { accountExpiryGracePeriodMs, roleTestTtlSeconds } from '../limits.ts';
+import { accountExpiryGracePeriodMs } from '../limits.ts';
 import { nameField } from '../names.ts';
 import { findRole, requireRoleForCredentialRequest } from '../roles/find-role.ts';
 import { generateUser } from './generate-user.ts';
 import type { GeneratedCredential } from './generate-credential.ts';
+
+/**
+ * Lease TTL of the temporary account used to test a role. If the test is interrupted, the account is dropped when this
+ * lease expires.
+ */
+const roleTestTtlSeconds = 120;
 
 const route = createRouteFactory<DatabaseFact>();
 

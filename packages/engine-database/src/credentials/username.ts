@@ -5,13 +5,15 @@ import type { DatabaseKind } from '@lockstep/database-plugin/database';
 import { readStringSetting } from '../connections/detail-fields.ts';
 import type { Connection } from '../facts.generated.ts';
 import { leasedUserStorageKey } from '../keys.ts';
-import { usernameTemplateLengthMax } from '../limits.ts';
 import { renderTemplate } from '@lockstep/username-template/render';
 import {
   generateHmacTaggedName,
   listUsernameKeys,
   usernameHmacTagLength,
 } from '@lockstep/username-template/tagged-usernames';
+
+/** Maximum length of a username template. */
+const usernameTemplateLengthMax = 1024;
 
 /** Generates a username from the role's template, the connection's, or the database type's default, in that order. */
 export function generateUsername(

@@ -8,10 +8,16 @@ import { isLocalConnection, mayCarryPassword, PlaintextRefusedError } from '@loc
 import type { PooledConnection } from '../connections/connection-pool.ts';
 import { openSocket } from '../connections/open-socket.ts';
 import { connectTimeoutMs } from '@lockstep/database-connection/limits';
-import { statementTimeoutMs, mysqlControlPacketLimits } from '../limits.ts';
+import { statementTimeoutMs } from '../limits.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import type { ServerAddress, ServerHost } from './server-address.ts';
 import { ResultSizeLimit } from '../connections/limit-result-size.ts';
+
+/**
+ * Maximum packets that a MySQL server sends outside of queries, and their size.
+ * A login needs five, one with an RSA key.
+ */
+const mysqlControlPacketLimits = { count: 16, bytes: 16_384 } as const;
 
 interface Packet {
   readonly buffer: Buffer;

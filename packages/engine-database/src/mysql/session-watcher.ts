@@ -2,10 +2,22 @@
 // find it. It has its own name again between two statements, even if its account has been dropped.
 import { setTimeout } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
-import { hiddenSessionLimits } from '../limits.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { killSession, listLoginNames, tryQuery } from './accounts.ts';
 import type { MysqlSessionPool } from './sessions.ts';
+
+/** Limits of the watch over MySQL sessions that are inside a routine when an account is revoked. */
+const hiddenSessionLimits = {
+  /** Time after which revocations stop waiting for a session and are retried, so that they do not delay others. */
+  waitMs: 5_000,
+  /** Interval between checks during that time. */
+  firstIntervalMs: 50,
+  /** Interval between later checks. Each one lists all sessions of the server. */
+  laterIntervalMs: 500,
+  checkTimeoutMs: 30_000,
+  /** Maximum watched accounts per connection. The sessions of further ones end at a retry of their revocation. */
+  accounts: 10_000,
+} as const;
 
 /**
  * Ends the sessions of revoked accounts that were hidden at the revocation. A session is *hidden* while the name that

@@ -1,14 +1,16 @@
 import { setTimeout } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { DatabaseError } from 'pg';
-import {
-  disableAccountLockTimeoutMs,
-  sessionTerminationCheckIntervalMs,
-  sessionTerminationChecksMax,
-} from '../limits.ts';
 import { quoteIdentifier } from '../statements/bind-statement.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { ignoreIfForbidden, queryCatalog } from './query-catalog.ts';
+
+/** Time to wait for a catalog lock while disabling an account. The account's own session may hold that lock. */
+const disableAccountLockTimeoutMs = 1_000;
+/** Interval between checks that terminated sessions have exited. They usually exit within milliseconds. */
+const sessionTerminationCheckIntervalMs = 20;
+/** Maximum checks that terminated sessions have exited. The revocation then fails and is retried. */
+const sessionTerminationChecksMax = 500;
 
 /**
  * Disables a role's login and terminates its sessions. Each step commits separately, so a later failure cannot restore

@@ -8,11 +8,13 @@ import { isLocalConnection, type PasswordChannel } from '@lockstep/net/password-
 import { type PooledConnection } from '../connections/connection-pool.ts';
 import { ResultSizeLimit } from '../connections/limit-result-size.ts';
 import { openSocket } from '../connections/open-socket.ts';
-import { arrayLengthMax } from '../limits.ts';
 import { enforceAuthenticationPolicy } from './authentication.ts';
 import { patchPgBufferReader } from './patch-reader.ts';
 import { enableStandardStringsSql } from './run-transaction.ts';
 import type { ServerAddress, ServerHost } from './server-address.ts';
+
+/** Maximum length of a PostgreSQL array as text, enough for 1,000 role names. */
+const arrayLengthMax = 128 * 1024;
 
 patchPgBufferReader();
 

@@ -2,7 +2,7 @@ import type { Caller } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { rotationRetryDelayMs } from '../limits.ts';
+import { rotationRetryDelayMs } from '../apply.ts';
 import { type AccountHarness, createAccountHarness, type Login } from '../test-servers/account-harness.fixture.ts';
 import { FaultInjectingProxy } from '../test-servers/fault-proxy.fixture.ts';
 import { type PostgresqlTestServer, startPostgresql } from '../test-servers/postgresql.fixture.ts';

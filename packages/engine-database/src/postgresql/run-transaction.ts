@@ -1,6 +1,11 @@
 import { DatabaseError } from 'pg';
-import { transactionConflictAttemptsMax, statementTimeoutMs } from '../limits.ts';
+import { statementTimeoutMs } from '../limits.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
+
+/**
+ * Maximum attempts for a PostgreSQL transaction that keeps conflicting with concurrent updates to the system catalog.
+ */
+const transactionConflictAttemptsMax = 50;
 
 /**
  * Runs statements as one transaction in a single round trip. A server-side timeout stops abandoned statements. Catalog

@@ -1,6 +1,11 @@
 import type { Socket } from 'node:net';
 import type { ResponseMeter } from '@lockstep/contract/outbound-network';
-import { redisReplyDepthMax, redisLineBytesMax, valuesPerResultMax } from '../limits.ts';
+import { valuesPerResultMax } from '../limits.ts';
+
+/** Maximum size of a Redis protocol line, such as an error or a length header. */
+const redisLineBytesMax = 64 * 1024;
+/** Maximum nesting depth of Redis arrays. An account's ACL rules need two levels. */
+const redisReplyDepthMax = 8;
 
 /** An error reply from Redis, as opposed to a network or protocol failure. */
 export class RedisReplyError extends Error {}

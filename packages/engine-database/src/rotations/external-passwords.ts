@@ -13,12 +13,14 @@ import { findConnection } from '../connections/find-connection.ts';
 import { verifyLogin } from '../connections/open-databases.ts';
 import type { Connection, DatabaseFact, StaticRole } from '../facts.generated.ts';
 import { connectionStoragePrefix, orphanedAccountScanJobPrefix, staticRoleStoragePrefix } from '../keys.ts';
-import { restoreLoginTestsInFlightMax } from '../limits.ts';
 import { findStaticRole } from '../roles/find-role.ts';
 import { testStoredPasswords } from '../static-roles/stale-password.ts';
 import { rotateStaticRoleNow } from '../static-roles/rotate.ts';
 import { getNextRotationMs } from './rotation-plan.ts';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
+
+/** Maximum concurrent test logins of one mount during a restore. */
+const restoreLoginTestsInFlightMax = 8;
 
 type DatabasePasswordTest = PasswordTest<Call, Decision<DatabaseFact>>;
 type LoginResult = Awaited<ReturnType<DatabasePasswordTest['logIn']>>;

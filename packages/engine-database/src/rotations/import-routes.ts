@@ -23,10 +23,14 @@ import {
   staticRoleStorageKey,
   staticRoleStoragePrefix,
 } from '../keys.ts';
-import { importedCredentialLengthMax, takeOversPerRequestMax } from '../limits.ts';
 import { findStaticRole } from '../roles/find-role.ts';
 import { staticRoleFields, validateStaticRole } from '../static-roles/static-role-routes.ts';
 import { getNextRotationMs } from './rotation-plan.ts';
+
+/** Maximum length of an imported password or private key. A 4096-bit RSA key in PEM has about 3,300 characters. */
+const importedCredentialLengthMax = 16_384;
+/** Maximum passwords whose rotation one request takes over, which bounds the size of its log entry. */
+const takeOversPerRequestMax = 1_000;
 
 const connectionImportFields = { ...connectionFields, replace: replaceField };
 const staticRoleImportFields = {

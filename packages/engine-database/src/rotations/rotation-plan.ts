@@ -3,7 +3,11 @@ import { durationField, type FieldValues, textField } from '@lockstep/contract/f
 import type { JsonObject } from '@lockstep/contract/json';
 import { Cron } from 'croner';
 import type { RotationPlan } from '../facts.ts';
-import { rotationPeriodSecondsMin, rotationWindowSecondsMin } from '../limits.ts';
+
+/** Minimum rotation period, as in Vault. With less, passwords would change faster than clients can fetch them. */
+const rotationPeriodSecondsMin = 5;
+/** Minimum rotation window, as in Vault, so that a brief outage does not skip a scheduled rotation. */
+const rotationWindowSecondsMin = 3_600;
 
 export const rotationPlanFields = {
   rotation_period: durationField({ description: 'Interval between rotations; at least 5 seconds' }),

@@ -1,6 +1,15 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
-import { statementLengthMax, statementListLengthMax, roleStatementsMax } from '../limits.ts';
+
+/** Maximum statements in each of a role's statement lists. */
+const roleStatementsMax = 100;
+/** Maximum characters per SQL statement, enough for a long PL/pgSQL block. */
+const statementLengthMax = 64 * 1024;
+/**
+ * Maximum characters in one list of statements. Substituting placeholders blocks the event loop for up to 0.5 µs per
+ * character.
+ */
+const statementListLengthMax = 128 * 1024;
 
 const statement = textField({ description: '', default: '', max: statementLengthMax });
 

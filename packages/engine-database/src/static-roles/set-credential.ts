@@ -8,10 +8,15 @@ import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
 import type { StaticCredential, StaticRole } from '../facts.generated.ts';
-import { setPasswordAttemptsMax } from '../limits.ts';
 import { findStaticRole } from '../roles/find-role.ts';
 import { type LoginResult, testLogin } from './login-check.ts';
 import { changeCredential } from '../connections/change-credential.ts';
+
+/**
+ * Maximum attempts to set a password that its test login rejects.
+ * The number is low because failed logins can lock an account.
+ */
+const setPasswordAttemptsMax = 3;
 
 /**
  * Sets a static role's credential in the database and verifies it. Safe to repeat.

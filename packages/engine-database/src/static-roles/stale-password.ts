@@ -5,8 +5,11 @@ import { findConnection } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { StaticRole } from '../facts.generated.ts';
 import { staticRoleStorageKey } from '../keys.ts';
-import { restoredPasswordRetestMs, staticRoleLoginTestTimeoutMs } from '../limits.ts';
+import { staticRoleLoginTestTimeoutMs } from '../limits.ts';
 import { type LoginResult, testLogin } from './login-check.ts';
+
+/** Time until a node repeats the test of a restored password, if the database did not answer. */
+const restoredPasswordRetestMs = 30_000;
 
 interface LoginTest {
   readonly rollbackIndex: number;

@@ -21,8 +21,11 @@ import { getClusterAddress } from '../settings/configure.ts';
 import { parseIpRange } from './challenge-addresses.ts';
 import { type DirectoryPathParams, buildDirectoryPath } from './directory-path.ts';
 import { acmeConfigKey, eabStorageKey, eabStoragePrefix } from './keys.ts';
-import { acmeMaxTtlSecondsDefault, externalAccountBindingsMax } from './limits.ts';
+import { acmeMaxTtlSecondsDefault } from './limits.ts';
 import { acmeBindingCodec, type AcmeConfig, acmeConfigCodec, type PkiFact } from '../facts.generated.ts';
+
+/** Maximum unused external account bindings per mount. */
+const externalAccountBindingsMax = 10_000;
 
 export type AcmeConfigParams = FieldValues<typeof acmeConfigFields>;
 const defaultConfig: AcmeConfig = {

@@ -16,10 +16,12 @@ import {
   parseStoredJwk,
 } from './jws.ts';
 import { accountStorageKey } from './keys.ts';
-import { jwsPartLengthMax } from './limits.ts';
 import { generateNonce, consumeNonce } from './nonces.ts';
 import { AcmeProblem, httpStatusByProblemKind, formatProblemType } from './problem.ts';
 import { type AcmeAccount, acmeAccountCodec, type PkiFact } from '../facts.generated.ts';
+
+/** Maximum characters in each JWS part, enough for a base64url CSR with 100 names. */
+const jwsPartLengthMax = 65_536;
 
 const jwsField = (description: string): FieldSpec<string> =>
   textField({ default: '', max: jwsPartLengthMax, description });

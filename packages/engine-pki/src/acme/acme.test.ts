@@ -23,7 +23,9 @@ import {
   generateAccountKey,
   TestDnsServer,
 } from './acme-client.fixture.ts';
-import { challengeAttemptsMax, finalizedOrderRetentionMs, nonceLifetimeMs } from './limits.ts';
+import { nonceLifetimeMs } from './limits.ts';
+import { finalizedOrderRetentionMs } from './finalize.ts';
+import { challengeAttemptsMax } from './challenges.ts';
 
 let dns: TestDnsServer;
 let resolver: string;

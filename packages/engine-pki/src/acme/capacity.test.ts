@@ -12,7 +12,7 @@ import {
   orderPrefix,
   jwkThumbprintIndexKey,
 } from './keys.ts';
-import { ordersPerAccountMax, accountsPerMountMax, ordersPerMountMax } from './limits.ts';
+import { ordersPerMountMax, accountsPerMountMax, ordersPerAccountMax } from './capacity.ts';
 import { acmeAccountCodec, acmeOrderCodec } from '../facts.generated.ts';
 
 const from = { address: '', certificate: undefined };

@@ -8,9 +8,20 @@ import { parseIpAddress, unmapIpv4 } from '@lockstep/x509/general-names';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { AcmeFact } from './facts.ts';
 import { accountStorageKey, accountOrdersPrefix, accountPrefix, accountLastUsedStorageKey, orderKey } from './keys.ts';
-import { ordersPerAccountMax, accountsPerMountMax, accountEvictionCandidatesMax, ordersPerMountMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import { acmeAccountCodec, type AcmeConfig } from '../facts.generated.ts';
+
+/** Maximum stored orders per mount. Anonymous clients can create them, and each identifier takes about 1 KB. */
+export const ordersPerMountMax = 10_000;
+/**
+ * Maximum ACME accounts per mount. At this limit, a registration without an external account binding must evict an
+ * unused account.
+ */
+export const accountsPerMountMax = 10_000;
+/** Maximum orders per account. A cluster's certificate manager may order thousands at once. */
+export const ordersPerAccountMax = 5_000;
+/** Maximum accounts that one registration inspects to find an unused account to evict. */
+const accountEvictionCandidatesMax = 64;
 
 const networkTagLength = 8;
 const networkTag = (id: string): string => id.slice(0, networkTagLength);

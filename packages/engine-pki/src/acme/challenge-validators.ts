@@ -12,8 +12,13 @@ import { parseIpAddress } from '@lockstep/x509/general-names';
 import { acmeIdentifier } from '@lockstep/x509/oids';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { isAllowedAddress } from './challenge-addresses.ts';
-import { challengeResponseBytesMax, challengeTimeoutMs, challengeRedirectsMax } from './limits.ts';
 import type { AcmeConfig } from '../facts.generated.ts';
+
+/** Timeout for one network request during validation, longer than the default timeouts of DNS clients. */
+const challengeTimeoutMs = 10_000;
+/** Maximum size of an HTTP-01 response, which contains only a token, a dot and a thumbprint. */
+const challengeResponseBytesMax = 1_024;
+const challengeRedirectsMax = 5;
 
 export interface ChallengeParams {
   /** Hostname or IP address to validate. */

@@ -7,11 +7,17 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { getAcmeConfig } from './acme-config.ts';
 import type { AcmeResponse, AcmeRequest, StoredAcmeAccount } from './acme-request.ts';
 import { accountStorageKey, authorizationPrefix } from './keys.ts';
-import { challengeAttemptTimeoutMs, challengeRetryDelayMs, challengeAttemptsMax } from './limits.ts';
 import { requireAuthorization, findAuthorization, listChallengeTypes, formatChallenge } from './orders.ts';
 import { AcmeProblem } from './problem.ts';
 import { acmeAccountCodec, type AcmeAuthorization, type PkiFact } from '../facts.generated.ts';
 import { validateDns01, validateHttp01, validateTlsAlpn01, type ChallengeParams } from './challenge-validators.ts';
+
+/** Maximum validation attempts per challenge. A few suffice, because clients check DNS propagation first. */
+export const challengeAttemptsMax = 5;
+/** Delay before the first validation retry. It doubles after each attempt. */
+const challengeRetryDelayMs = 1_000;
+/** Timeout for one validation attempt including redirects, well below the one-minute limit on scheduled jobs. */
+const challengeAttemptTimeoutMs = 20_000;
 
 export interface ChallengePathParams {
   readonly auth_id: string;

@@ -3,7 +3,9 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import type { PkiFact } from '../facts.generated.ts';
 import { validateChallenge } from './challenges.ts';
 import { authorizationPrefix, orderPrefix, usedNonceStoragePrefix } from './keys.ts';
-import { nonceCleanupBatchMax } from './limits.ts';
+
+/** Maximum expired nonces deleted in one transaction. */
+const nonceCleanupBatchMax = 2_000;
 
 export async function runScheduledAcmeJob(call: Call, key: string): Promise<Decision<PkiFact>> {
   if (key.startsWith(authorizationPrefix)) return await validateChallenge(call, key);

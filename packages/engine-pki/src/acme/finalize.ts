@@ -11,14 +11,20 @@ import { findIssuerById } from '../issuers/load-issuer.ts';
 import { decideLeafIssuance } from '../certificates/issue-certificate.ts';
 import { buildParsedRole } from '../roles/role-profile.ts';
 import { certificateStorageKey } from '../keys.ts';
-import { commonNameLengthMax } from '../limits.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import type { AcmeResponse, AcmeRequest, StoredAcmeAccount } from './acme-request.ts';
 import { decodeBase64Url } from './jws.ts';
-import { finalizedOrderRetentionMs } from './limits.ts';
 import { type OrderWithStatus, identifiersToNames, requireOrder, formatOrder } from './orders.ts';
 import { AcmeProblem } from './problem.ts';
 import { getMinimumKeyBits } from '../certificates/sign-csr.ts';
+
+/**
+ * How long a finalized order is kept. Clients fetch the certificate immediately, and a short retention keeps frequent
+ * renewals from filling the mount.
+ */
+export const finalizedOrderRetentionMs = 3600_000;
+/** Maximum characters in a common name that ACME selects from an order (RFC 5280, appendix A, ub-common-name). */
+const commonNameLengthMax = 64;
 
 export interface OrderPathParams {
   readonly order_id: string;

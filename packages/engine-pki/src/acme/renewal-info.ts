@@ -9,8 +9,10 @@ import { certificateCodec } from '../facts.generated.ts';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import type { AcmeResponse } from './acme-request.ts';
 import type { AcmeDirectory } from './directory.ts';
-import { renewalInfoPollIntervalSeconds } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
+
+/** Interval at which clients should poll for renewal information (RFC 9773 §4.3). */
+const renewalInfoPollIntervalSeconds = 6 * 3600;
 
 export interface RenewalPathParams {
   readonly certificate_id: string;

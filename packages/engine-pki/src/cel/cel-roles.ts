@@ -6,12 +6,16 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import { buildListReply, pageFields, type PaginationParams, readStorageKeyPage } from '../certificates/list-page.ts';
 import { celRoleKey, celRolePrefix } from '../keys.ts';
-import { celProgramLengthMax, celVariablesMax, resourceNameLengthMax } from '../limits.ts';
+import { resourceNameLengthMax } from '../limits.ts';
 import { type CelRole, celRoleCodec, type CelVariable, type PkiFact } from '../facts.generated.ts';
 import { checkResourceName } from '../roles/resource-name.ts';
 import { celIssueFields, issueWithCelRole, signWithCelRole } from './issue-with-cel.ts';
 import { evaluateCelProgram } from './offload-program.ts';
 import { issuesWithCelRole } from '../inventory.ts';
+
+/** Maximum total length of a CEL program. OpenBao's examples are a few hundred bytes. */
+const celProgramLengthMax = 16_384;
+const celVariablesMax = 64;
 
 const route = createRouteFactory<PkiFact>();
 

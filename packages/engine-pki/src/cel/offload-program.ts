@@ -1,7 +1,9 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { celProgramTimeoutMs } from '../limits.ts';
 import type { CelProgram, CelResult, CelTask } from './run-program.ts';
+
+/** Time limit for a CEL program. Typical programs take a few milliseconds. */
+const celProgramTimeoutMs = 1_000;
 
 /**
  * Runs a CEL program, or only validates it if `input` is omitted. Throws `invalid-input` if it is invalid, times out or

@@ -1,8 +1,12 @@
 import type { Call } from '@lockstep/contract/engine';
 import { hasExternalKey, requireSigningIssuer } from '../issuers/load-issuer.ts';
-import { combinedChainLengthMax } from '../limits.ts';
 import { requireRole } from '../roles/role-profile.ts';
 import type { RolePathParams } from './issue-fields.ts';
+
+/**
+ * Longest CA chain in a combined request. The audit line repeats its HMACs for each item, and must fit in a datagram.
+ */
+const combinedChainLengthMax = 4;
 
 /** Implements `Route.isCombinable` for `issue/:role`. Throws if the role or its issuer is missing. */
 export function isIssuanceCombinable({ state, mount }: Call, { role: name = '' }: Partial<RolePathParams>): boolean {

@@ -2,7 +2,9 @@ import type { EngineGauge } from '@lockstep/contract/engine-gauge';
 import { readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
 import { expiringCountStorageKey, expiringCertificateCountPrefix } from '../keys.ts';
-import { expiryMetricWindowHoursMax } from '../limits.ts';
+
+/** Longest window of the certificate expiry metric: 30 days. */
+const expiryMetricWindowHoursMax = 720;
 
 const windows: readonly (readonly [name: string, hours: number])[] = [
   ['1h', 1],

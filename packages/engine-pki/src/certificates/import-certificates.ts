@@ -13,8 +13,10 @@ import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { findParentIssuers, type IssuerEntry, loadIssuersAndKeys } from '../issuers/issuer-chains.ts';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { certificateStorageKey } from '../keys.ts';
-import { certificatesPerImportMax } from '../limits.ts';
 import { getRevocationCount, readRevocationPage } from '../revocation/revoked-entries.ts';
+
+/** Maximum certificates per import request, which keeps the log entry below the request size limit. */
+const certificatesPerImportMax = 100;
 
 const itemFields = {
   certificate: textField({

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import type { JsonObject } from '@lockstep/contract/json';
 import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { certificatesPerBatchMax } from '../limits.ts';
+import { certificatesPerBatchMax } from './issue-many.ts';
 import {
   type RawFields,
   getStringField,

@@ -13,7 +13,6 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { PkiFact } from '../facts.generated.ts';
 import { issuesWithRole } from '../inventory.ts';
-import { certificatesPerBatchMax } from '../limits.ts';
 import { issueCertificate, revokeCertificatesOfEarlierAttempt } from './issue-certificate.ts';
 import {
   issuerPathFields,
@@ -24,6 +23,12 @@ import {
   signFields,
 } from './issue-fields.ts';
 import { signCsr } from './sign-csr.ts';
+
+/**
+ * Maximum certificates per batch request. A typical full batch fills a third of a transaction and takes about 50 ms of
+ * CPU.
+ */
+export const certificatesPerBatchMax = 256;
 
 type BatchItem = { readonly [name: string]: unknown };
 

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import type { Reply } from '@lockstep/contract/engine';
 import { namesPerCertificateMax } from '@lockstep/x509/limits';
 import { describe, expect, test } from 'vitest';
-import { certificateDetailsPageBytesMax, certificateDetailsPageSizeMax } from '../limits.ts';
+import { certificateDetailsPageSizeMax, certificateDetailsPageBytesMax } from './list-detailed.ts';
 import { issue, getStringField, type TestPkiMount, createTestPkiMount, getReplyData } from '../pki-mount.fixture.ts';
 
 const list = (pki: TestPkiMount, fields: object = {}): Promise<Reply> =>

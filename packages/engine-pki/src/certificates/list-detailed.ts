@@ -7,15 +7,20 @@ import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem } from '@lockstep/contract/pem';
 import { formatSerial, parseSerial } from '@lockstep/x509/serials';
 import { formatIsoTime } from '../iso-time.ts';
-import {
-  certificateDetailsPageBytesMax,
-  certificateDetailsPageSizeDefault,
-  certificatesScannedPerSearchMax,
-  certificateDetailsPageSizeMax,
-} from '../limits.ts';
 import type { Certificate, PkiFact } from '../facts.generated.ts';
 import { searchCertificates, certificateSearchFields, type CertificateSearchParams } from './inventory.ts';
 import { formatTruncationWarning, pageFields, type PaginationParams } from './list-page.ts';
+
+/**
+ * Default page size of `certs/detailed`. Parsing takes about 40 µs per certificate, so a page blocks the event loop for
+ * 20 ms.
+ */
+const certificateDetailsPageSizeDefault = 500;
+export const certificateDetailsPageSizeMax = 1_000;
+/** Maximum DER bytes per page of `certs/detailed`, which keeps the reply within the 4 MiB limit of gRPC clients. */
+export const certificateDetailsPageBytesMax: number = 1024 * 1024;
+/** Maximum certificates examined per search request. Each non-matching one costs about 10 µs. */
+const certificatesScannedPerSearchMax = 5_000;
 
 type DetailedValues = PaginationParams & CertificateSearchParams;
 const detailedListFields: { readonly [K in keyof DetailedValues]: FieldSpec<DetailedValues[K]> } = {

@@ -6,7 +6,9 @@ import { createPageLimitField } from '@lockstep/contract/list-page';
 import type { ReadableState } from '@lockstep/contract/state';
 import { serialNumberTextLengthMax } from '@lockstep/x509/limits';
 import type { PkiFact } from '../facts.generated.ts';
-import { listLimitDefault } from '../limits.ts';
+
+/** Default page size of a list. A truncated list carries a warning. */
+const listLimitDefault = 100_000;
 
 export type PaginationParams = FieldValues<typeof pageFields>;
 export const pageFields = {

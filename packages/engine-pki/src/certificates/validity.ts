@@ -5,13 +5,15 @@ import { withFieldNameInErrors, fieldError, LockstepError } from '@lockstep/cont
 import { isMisdated } from '@lockstep/x509/ca-time';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { formatIsoTime } from '../iso-time.ts';
-import { latestX509TimestampMs } from '../limits.ts';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 import type { Role } from '../facts.generated.ts';
 import { readRotationConfig } from '../rotation/records.ts';
 import type { ValidityParams } from './issue-fields.ts';
 import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 import type { Link } from '@lockstep/contract/provenance.generated';
+
+/** Latest time that a certificate can encode: 9999-12-31T23:59:59Z (RFC 5280 §4.1.2.5). */
+const latestX509TimestampMs = 253_402_300_799_000;
 
 export interface Validity {
   readonly notBeforeMs: number;

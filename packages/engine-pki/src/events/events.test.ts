@@ -3,7 +3,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { expect, test } from 'vitest';
 import { pki } from '../engine.ts';
 import { expiryScanStorageKey } from '../keys.ts';
-import { expiryScanBatchSizeMax } from '../limits.ts';
+import { expiryScanBatchSizeMax } from './scan-expiry.ts';
 import { issue, type TestPkiMount, createTestPkiMount, buildTestRoleFields } from '../pki-mount.fixture.ts';
 
 const hour = 3600_000;

@@ -2,8 +2,14 @@ import { type Call, createRouteFactory, type Decision, type Route } from '@locks
 import { fieldError } from '@lockstep/contract/errors';
 import { durationField, listField, type FieldValues, refuseNulls } from '@lockstep/contract/fields';
 import type { PkiFact } from '../facts.generated.ts';
-import { rolesPerExpiryEventFilterMax, resourceNameLengthMax } from '../limits.ts';
+import { resourceNameLengthMax } from '../limits.ts';
 import { readExpiryScanState } from './expiry-record.ts';
+
+/**
+ * Maximum number of roles in the filter for certificate expiry events. Each scan step writes the filter to the Raft
+ * log.
+ */
+const rolesPerExpiryEventFilterMax = 64;
 
 type Values = FieldValues<typeof expiryEventConfigFields>;
 

@@ -13,16 +13,17 @@ import {
   parseCertificateIndexKey,
   expiryScanStorageKey,
 } from '../keys.ts';
-import {
-  expiryScanIntervalMs,
-  pauseBetweenExpiryScanBatchesMs,
-  expiryScanBatchSizeMax,
-  issuerExpiryReminderIntervalMs,
-  issuersPerMountMax,
-} from '../limits.ts';
+import { pauseBetweenExpiryScanBatchesMs, issuersPerMountMax } from '../limits.ts';
 import { buildExpiryEvents } from './certificate-events.ts';
 import { readExpiryScanState } from './expiry-record.ts';
 import type { ExpiryScan, PkiFact } from '../facts.generated.ts';
+
+/** Interval between scans for certificates that are about to expire. Each scan writes at least one Raft log entry. */
+const expiryScanIntervalMs = 60_000;
+/** Maximum certificate index entries that the expiry scan reads per batch. This bounds the rate of expiry events. */
+export const expiryScanBatchSizeMax = 256;
+/** Interval between repeated warning events for an issuer that is about to expire. */
+const issuerExpiryReminderIntervalMs = 24 * 3600_000;
 
 /**
  * Runs one bounded step of the expiry scan. The events and the new cursor commit together, so a failover neither

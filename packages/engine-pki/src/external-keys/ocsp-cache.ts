@@ -1,10 +1,15 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { createLruCache } from '@lockstep/net/lru-cache';
-import {
-  cachedOcspResponsesMax,
-  concurrentExternalOcspSignaturesMax,
-  externalOcspSignaturesPerMinuteMax,
-} from '../limits.ts';
+
+/**
+ * Maximum OCSP responses that a node signs with a mount's external keys in a minute, for stored and for other
+ * certificates.
+ */
+export const externalOcspSignaturesPerMinuteMax = { stored: 600, other: 60 } as const;
+/** Maximum concurrent signatures of each of those kinds, so that anonymous clients cannot fill the signer's queue. */
+const concurrentExternalOcspSignaturesMax = 2;
+/** Maximum OCSP responses of external keys that a node caches for a mount. A typical one has 500 bytes. */
+const cachedOcspResponsesMax = 1_000;
 
 /** Requests for one stored certificate have their own limit, so that made-up serial numbers cannot delay them. */
 type RequestKind = keyof typeof externalOcspSignaturesPerMinuteMax;

@@ -22,6 +22,21 @@ import { listOutageLimits } from './outage-budget.ts';
 import { readCrlSigning, readSignedCrl } from './records.ts';
 import { type CrlSchedule, getCrlSchedule, listStoredCrls, type StoredCrlId } from './stored-crls.ts';
 
+/**
+ * Maximum entries in a CRL of an external key. The CRL is stored, and about 400 KB fit in a transaction with the
+ * others.
+ */
+export const storedCrlEntriesMax = 10_000;
+/** Maximum number and total size of the CRLs after which one run of the signing timer records its results. */
+const crlsPerSigningRunMax = 16;
+const crlBytesPerSigningRunMax = 256 * 1024;
+/**
+ * Time after which a run starts no further issuer or shard. The scheduler discards the results of a run after a minute.
+ */
+const signingRunMsMax = 25_000;
+/** Maximum failed signatures in one run of the timer. Each can take the signer's timeout, and the run has a minute. */
+const failuresPerSigningRunMax = 3;
+
 /** Signs the CRLs that are missing, outdated or due, and records whether the keys work. */
 export async function signStoredCrls(tracked: Call): Promise<Decision<PkiFact>> {
   const call = { ...tracked, state: ignoreConflicts(tracked.state, 'a change since `changeCount` causes another run') };
@@ -61,10 +76,10 @@ async function signDueCrls(call: Call): Promise<SigningRun> {
   const schedule = await getCrlSchedule(call.state);
   const failedIds = new Set<string>();
   let outageCount = 0;
-  const endMs = performance.now() + limits.signingRunMsMax;
+  const endMs = performance.now() + signingRunMsMax;
   for (const id of await listInSigningOrder(call)) {
     if (failedIds.has(id.found.id)) continue;
-    if (outageCount === limits.failuresPerSigningRunMax) break;
+    if (outageCount === failuresPerSigningRunMax) break;
     if (shouldEndRun(run.signed, id, endMs)) {
       run.dueTimesMs.push(call.now);
       break;
@@ -105,8 +120,8 @@ function shouldEndRun(signed: readonly CrlSigned[], { found, scope }: StoredCrlI
   const last = signed.at(-1);
   if (scope === 'delta' && last?.issuerId === found.id && last.scope === 'complete') return false;
   return (
-    signed.length >= limits.crlsPerSigningRunMax ||
-    signed.reduce((sum, { der }) => sum + der.length, 0) > limits.crlBytesPerSigningRunMax ||
+    signed.length >= crlsPerSigningRunMax ||
+    signed.reduce((sum, { der }) => sum + der.length, 0) > crlBytesPerSigningRunMax ||
     (last !== undefined && performance.now() > endMs)
   );
 }
@@ -159,7 +174,7 @@ async function loadCrlParams(
     delta: hasBase ? latest : undefined,
     distributionPoints: shard === undefined ? [] : getShardUrls(call.state, found, shard),
     resetMs: toSequence(call),
-    fixedEntriesMax: limits.storedCrlEntriesMax,
+    fixedEntriesMax: storedCrlEntriesMax,
   };
 }
 

@@ -4,11 +4,14 @@ import { decodeCrlConfig } from '../apply.ts';
 import { loadIssuers } from '../issuers/issuer-chains.ts';
 import { hasExternalKey, type ResolvedIssuer } from '../issuers/load-issuer.ts';
 import { crlConfigKey } from '../keys.ts';
-import { crlRefreshIntervalMsMax, crlTimeGranularitySeconds } from '../limits.ts';
+import { crlTimeGranularitySeconds } from '../limits.ts';
 import { getShardUrls } from '../revocation/crl-content.ts';
 import { loadDelegations } from '../rotation/delegations.ts';
 import { getCrlSettings } from '../settings/crl-config.ts';
 import { type CrlScope, crlScopes } from './records.ts';
+
+/** Longest interval between two signatures of a stored CRL. Each signature also shows that the external key works. */
+const crlRefreshIntervalMsMax = 24 * 3600_000;
 
 export interface StoredCrlId {
   readonly found: ResolvedIssuer;

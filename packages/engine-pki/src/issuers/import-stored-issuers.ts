@@ -15,7 +15,7 @@ import { isSameKey } from '@lockstep/x509/public-key';
 import { decodeCrlConfig } from '../apply.ts';
 import { type Issuer, issuerCodec, type PkiFact } from '../facts.generated.ts';
 import { caKeyStorageKey, crlConfigKey } from '../keys.ts';
-import { caChainLengthMax, importedCrlNumberMax, issuersPerMountMax } from '../limits.ts';
+import { caChainLengthMax, issuersPerMountMax } from '../limits.ts';
 import { requireUnusedIssuerName } from './ca-certificate.ts';
 import { createIssuerRecord } from './generate-root.ts';
 import { importKey, keyImportFields, parseCaCertificates } from './import-bundle.ts';
@@ -28,6 +28,9 @@ import {
 } from './issuer-chains.ts';
 import { parseIssuerRecord } from './load-issuer.ts';
 import { checkSignatureAlgorithm, issuerUpdateFields, mergeIssuerSettings } from './update-issuer.ts';
+
+/** Highest CRL number of a source Vault that the numbers of this mount are certain to exceed. */
+const importedCrlNumberMax = 2 ** 32 - 1;
 
 const issuerFields = {
   ...issuerUpdateFields,

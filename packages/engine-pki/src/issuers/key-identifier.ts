@@ -7,9 +7,11 @@ import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-c
 import { computeKeyIdentifier, isSameKey, type PublicKey } from '@lockstep/x509/public-key';
 import { certificateCodec } from '../facts.generated.ts';
 import { certificateStorageKey, nameIndexKey } from '../keys.ts';
-import { certificatesScannedPerKeyMax } from '../limits.ts';
 import { loadIssuersAndKeys } from './issuer-chains.ts';
 import { findIssuer } from './load-issuer.ts';
+
+/** Maximum stored certificates of one common name that are examined to find a CA key's identifier. */
+const certificatesScannedPerKeyMax = 1_000;
 
 export interface CaIdentity {
   readonly publicKey: PublicKey;

@@ -1,7 +1,7 @@
 import { randomUUID, X509Certificate } from 'node:crypto';
 import { type EngineHarness, harnessCaller } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
-import { parentCertificatesMax } from '../limits.ts';
+import { parentCertificatesMax } from '../rotation/serve-child.ts';
 import { getReplyData, getStringField, type RawFields } from '../pki-mount.fixture.ts';
 import { listIds, read, readIssuerId, readRoots, TestNamespace } from '../rotation/rotation.fixture.ts';
 

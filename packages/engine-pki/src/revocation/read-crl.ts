@@ -22,13 +22,16 @@ import { emptyCertificateReply } from '../certificates/read-certificates.ts';
 import { replyIfModified, readLastChangeMs } from '../conditional-read.ts';
 import { type CrlScope, readSignedCrl } from '../external-keys/records.ts';
 import { crlConfigKey } from '../keys.ts';
-import { crlShardCount, storedCrlDelayMsMax } from '../limits.ts';
+import { crlShardCount } from '../limits.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { findSharedUrlIssuer } from '../rotation/mount-urls.ts';
 import { getCompleteCrlVersion, getDeltaCrlVersion } from './crl-version.ts';
 import { getCrlAndOcspSignatureAlgorithm } from './revocation-algorithm.ts';
 import { Crl, type CrlCache, getCrlCache } from './crl-cache.ts';
 import { buildCrlContent, type CrlParams, requireShardUrls } from './crl-content.ts';
+
+/** Time after the start of a run within which its CRLs are stored. */
+const storedCrlDelayMsMax = 60_000;
 
 type Kind = 'complete' | 'delta';
 type Read = (call: Call, values: IssuerPathParams) => Promise<Decision<PkiFact>>;

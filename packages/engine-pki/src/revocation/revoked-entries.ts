@@ -12,7 +12,10 @@ import {
   revocationScanStartKey,
   issuerRevocationsPrefix,
 } from '../keys.ts';
-import { crlEntriesMax, crlPageSize, crlCacheEntriesBeforePruning } from '../limits.ts';
+import { crlEntriesMax, crlPageSize } from '../limits.ts';
+
+/** Minimum number of cached CRL entries before the entries of expired certificates are removed from the cache. */
+const crlCacheEntriesBeforePruning = 10_000;
 
 /**
  * Caches an issuer's encoded CRL entries, so that a CRL request loads only new revocations. Sequence numbers prevent

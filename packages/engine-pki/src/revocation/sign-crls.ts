@@ -16,8 +16,13 @@ import { type ResolvedIssuer, getIssuerSigningKey, requireIssuerOfField } from '
 import { type IssuerPathParams, withIssuerRef } from '../certificates/issue-fields.ts';
 import { parseTime } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
-import { crlExpirySecondsDefault, mergedCrlBytesMax, crlsPerResignRequestMax, signedCrlEntriesMax } from '../limits.ts';
+import { crlExpirySecondsDefault } from '../limits.ts';
 import { getCrlAndOcspSignatureAlgorithm } from './revocation-algorithm.ts';
+
+/** Maximum number of CRLs that one `resign-crls` request can merge. */
+const crlsPerResignRequestMax = 32;
+const mergedCrlBytesMax = 512 * 1024;
+const signedCrlEntriesMax = 10_000;
 
 interface CrlValues {
   readonly crl_number: number;

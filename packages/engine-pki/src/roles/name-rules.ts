@@ -21,8 +21,11 @@ import {
 } from '@lockstep/x509/hostnames';
 import { namesPerCertificateMax, subjectValueLengthMax } from '@lockstep/x509/limits';
 import { hasControlCharacter } from '@lockstep/x509/subject';
-import { otherNameLengthMax, uriLengthMax } from '../limits.ts';
+import { uriLengthMax } from '../limits.ts';
 import type { Role } from '../facts.generated.ts';
+
+/** Maximum length of an otherName SAN value, such as a UPN. */
+const otherNameLengthMax = 1024;
 
 /** A role's parsed name restrictions. */
 export interface NameRules {

@@ -1,7 +1,11 @@
 import type { Caller } from '@lockstep/contract/engine';
 import { type EngineHarness, harnessCaller } from '@lockstep/contract/try-engine';
-import { bundleReportFields, writeBundleReport } from '@lockstep/x509/bundle-reports';
-import { bundleReportsPerCallerMax, lateReportersListedMax } from '@lockstep/x509/limits';
+import {
+  bundleReportFields,
+  writeBundleReport,
+  bundleReportsPerCallerMax,
+  lateReportersListedMax,
+} from '@lockstep/x509/bundle-reports';
 import { parseFields } from '@lockstep/contract/fields';
 import { expect, test } from 'vitest';
 import { pkiFacts } from '../facts.generated.ts';

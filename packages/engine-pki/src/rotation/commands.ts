@@ -6,7 +6,7 @@ import { hasLateReporters } from '@lockstep/x509/bundle-reports';
 import type { PkiFact } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { requireIssuerOfField } from '../issuers/load-issuer.ts';
-import { resourceNameLengthMax, taintGraceSecondsDefault } from '../limits.ts';
+import { resourceNameLengthMax } from '../limits.ts';
 import { activateSuccessor, advanceRotation, discardUnusableSuccessor } from './advance.ts';
 import { loadRotationDraft, type RotationDraft } from './draft.ts';
 import { readParentRevocation } from './parent-issuers.ts';
@@ -14,6 +14,9 @@ import { getRequiredSequence, planNextStep } from './plan.ts';
 import { adoptSignedSuccessor, checkRotation, prepareSuccessor } from './prepare.ts';
 import { buildStatusReply } from './status.ts';
 import { taintIssuer } from './taint.ts';
+
+/** Default time for which a compromised CA stays trusted after its replacement, so that clients can renew. */
+const taintGraceSecondsDefault = 10 * 60;
 
 /** Prepares a successor, unless there is one. */
 export async function startRotation(call: Call): Promise<Decision<PkiFact>> {

@@ -11,8 +11,14 @@ import { computeLeafTtlSecondsMax } from '@lockstep/x509/rotation-schedule';
 import { type Issuer, type Role, roleCodec, type StoredUrls } from '../facts.generated.ts';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { rolePrefix } from '../keys.ts';
-import { rolesCheckedForRotationMax, rolesPerMessageMax } from '../limits.ts';
 import { readRotationConfig, readRotationState } from './records.ts';
+
+/**
+ * Maximum number of roles that are checked against the rotation's TTL. Longer certificates are shortened in any case.
+ */
+const rolesCheckedForRotationMax = 10_000;
+/** Maximum number of role names in a message. */
+const rolesPerMessageMax = 10;
 
 type RoleContext = Pick<Call, 'state' | 'mount'>;
 

@@ -17,9 +17,12 @@ import { buildCaRevocationFact } from '../issuers/revoke-issuer.ts';
 import { inheritPathLength, signIntermediate } from '../issuers/sign-intermediate.ts';
 import { findAnchoredIds, isRoot, listTrustAnchors } from '../issuers/trust-anchors.ts';
 import { certificateStorageKey } from '../keys.ts';
-import { issuersPerMountMax, parentCertificatesMax, pemBundleLengthMax } from '../limits.ts';
+import { issuersPerMountMax, pemBundleLengthMax } from '../limits.ts';
 import { findDelegation, type NamedDelegation, toSigningParams } from './delegations.ts';
 import { isMisdatedIssuer, readRewoundRotationState, readRotationConfig } from './records.ts';
+
+/** Maximum number of a parent's certificates that a child copies. */
+export const parentCertificatesMax = 64;
 
 /** What the parent would sign. */
 export type DelegationTerms = {

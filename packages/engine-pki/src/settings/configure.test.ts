@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { pki } from '../engine.ts';
-import { urlsPerCertificateFieldMax } from '../limits.ts';
+import { urlsPerCertificateFieldMax } from './urls.ts';
 import {
   issue,
   parseIssuedCertificate,

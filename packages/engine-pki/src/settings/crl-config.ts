@@ -14,17 +14,15 @@ import {
 import type { JsonObject } from '@lockstep/contract/json';
 import { decodeCrlConfig } from '../apply.ts';
 import { crlConfigKey } from '../keys.ts';
-import {
-  crlEntriesMax,
-  crlTimeGranularitySeconds,
-  crlExpirySecondsDefault,
-  crlExpirySecondsMin,
-  crlGraceSecondsDefault,
-  deltaCrlIntervalSecondsDefault,
-  durationTextLengthMax,
-  ocspExpirySecondsDefault,
-} from '../limits.ts';
+import { crlEntriesMax, crlTimeGranularitySeconds, crlExpirySecondsDefault, crlExpirySecondsMin } from '../limits.ts';
 import type { CrlConfig, CrlSettings, PkiFact } from '../facts.generated.ts';
+
+/** Default lifetime of an OCSP response. This and the next two defaults match Vault's `config/crl`. */
+const ocspExpirySecondsDefault = 12 * 3600;
+const crlGraceSecondsDefault = 12 * 3600;
+const deltaCrlIntervalSecondsDefault = 15 * 60;
+/** Maximum length of a duration that is stored as written. The longest that Go formats has 25 characters. */
+const durationTextLengthMax = 64;
 
 /**
  * Declares a duration that is a string in Vault: it reads back as written, and `null` and `""` stand for `emptyValue`.

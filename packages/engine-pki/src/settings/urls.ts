@@ -1,8 +1,11 @@
 // Issuer, CRL and OCSP URLs embedded in certificates.
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, type FieldValues } from '@lockstep/contract/fields';
-import { uriLengthMax, urlsPerCertificateFieldMax } from '../limits.ts';
+import { uriLengthMax } from '../limits.ts';
 import type { ClusterAddress, StoredUrls } from '../facts.generated.ts';
+
+/** Maximum URLs of each kind in a certificate. */
+export const urlsPerCertificateFieldMax = 8;
 
 export type IssuerUrlParams = FieldValues<typeof urlFields>;
 export const urlFields = {

@@ -15,10 +15,13 @@ import {
   certificateIndexPrefix,
   parseCertificateIndexKey,
 } from '../keys.ts';
-import { crlTimeGranularitySeconds, tidyRangeReadsPerStepMax } from '../limits.ts';
+import { crlTimeGranularitySeconds } from '../limits.ts';
 import { certificateCodec, type PkiFact, type TidyOptions, acmeAccountCodec } from '../facts.generated.ts';
 import { getAcmeConfig, getAcmeMaxTtlSeconds } from '../acme/acme-config.ts';
 import { acmeMaxTtlSecondsDefault } from '../acme/limits.ts';
+
+/** Maximum range reads in one tidy step. Tidy needs one read (about 50 µs) for each combination of issuer and role. */
+const tidyRangeReadsPerStepMax = 500;
 
 export interface ExpiredRecordsPage {
   /** Serial numbers of expired certificates that were not revoked. */

@@ -4,8 +4,14 @@ import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
-import { tidyPageSizeDefault, tidyPageSizeMax } from '../limits.ts';
+import { tidyPageSizeMax } from '../limits.ts';
 import type { TidyOptions } from '../facts.generated.ts';
+
+/**
+ * Default number of certificates that tidy deletes per transaction. Each adds 40 bytes to the log entry and about 20 µs
+ * to applying it.
+ */
+const tidyPageSizeDefault = 1_000;
 
 export type TidyParams = FieldValues<typeof tidyFields>;
 /** Default tidy options, the same as Vault's. */

@@ -8,7 +8,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { formatIsoTime } from '../iso-time.ts';
 import { autoTidyKey, tidyStatusKey } from '../keys.ts';
-import { tidyIntervalSecondsDefault, tidyIntervalSecondsMin } from '../limits.ts';
+import { tidyIntervalSecondsDefault } from '../limits.ts';
 import {
   type AutoTidy,
   autoTidyCodec,
@@ -33,6 +33,9 @@ import {
   mergeTidyOptions,
   formatTidyOptions,
 } from './tidy-fields.ts';
+
+/** Minimum interval between automatic tidy runs, each of which scans all issuers and roles. */
+const tidyIntervalSecondsMin = 60;
 
 function startTidy(call: Call, values: TidyParams): Decision<PkiFact> {
   const work = mergeTidyOptions(defaultTidyOptions, values);

@@ -6,7 +6,7 @@ import type { OutboundRequest } from '@lockstep/contract/outbound-request';
 import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { FlattenedSign, type JWK } from 'jose';
 import type { Account, PrivateKey } from '../facts.generated.ts';
-import { nonceAttemptsMax, requestTimeoutMs, responseBytesMax } from '../limits.ts';
+import { nonceAttemptsMax, responseBytesMax } from '../limits.ts';
 import { defaultKeyType, loadPublicKey } from '../private-keys.ts';
 import {
   AcmeError,
@@ -16,6 +16,9 @@ import {
   parseRetryAfter,
   requireUrl,
 } from './responses.ts';
+
+/** A step has 60 seconds for all of its requests. */
+const requestTimeoutMs = 10_000;
 
 /** The CA, and the key that signs the requests to it. */
 export interface AcmeIdentity {

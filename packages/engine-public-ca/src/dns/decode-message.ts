@@ -1,6 +1,10 @@
 // Decodes the parts of a DNS response that the engine uses, in linear time (RFC 1035, section 4.1). dns-packet's
 // decoder is not safe here: it ignores the length of some records, and can then read the same bytes many times.
-import { nameStepsMax, responseRecordsMax } from './limits.ts';
+
+/** Maximum records in a DNS response. */
+export const responseRecordsMax = 300;
+/** Maximum labels and compression pointers in one name of a response. It also ends a loop of pointers. */
+const nameStepsMax = 128;
 
 export interface DnsRecord {
   /** In lower case, without a final dot. */

@@ -5,8 +5,12 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { AUTHORITATIVE_ANSWER, TRUNCATED_RESPONSE } from 'dns-packet';
 import { decodeSections, type DnsSections, headerOffsets } from './decode-message.ts';
-import { exchangeTimeoutMs, responseBytesMax } from './limits.ts';
 import { parseDnsServer } from './names.ts';
+
+/** Timeout of one DNS exchange, including the connection. */
+const exchangeTimeoutMs = 5_000;
+/** Maximum size of a DNS response. It holds over 250 challenge values. */
+const responseBytesMax = 16 * 1024;
 
 export type ExchangeCall = Pick<Call, 'network' | 'random' | 'signal'>;
 

@@ -7,9 +7,8 @@ import { Secret } from '@lockstep/contract/secret';
 import { createTestNetwork } from '@lockstep/net/restricted-network.fixture';
 import { decode, encode, type Packet } from 'dns-packet';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { headerOffsets } from './decode-message.ts';
+import { headerOffsets, responseRecordsMax } from './decode-message.ts';
 import { prefixLength } from './exchange.ts';
-import { responseRecordsMax } from './limits.ts';
 import { findChallengeName, findNameServers, findServerWithoutValue } from './lookups.ts';
 import { addTxtValue, type DnsCall, type DnsProvider } from './provider.ts';
 

@@ -5,8 +5,11 @@ import { AddressDeniedError } from '@lockstep/contract/outbound-network';
 import { encode, RECURSION_DESIRED } from 'dns-packet';
 import type { DnsRecord } from './decode-message.ts';
 import { type DnsResponse, type ExchangeCall, exchangeMessage, generateMessageId } from './exchange.ts';
-import { cnameChainLengthMax, serversMax } from './limits.ts';
+import { serversMax } from './limits.ts';
 import { isDnsName } from './names.ts';
+
+/** Maximum aliases between a challenge's name and its TXT record. */
+const cnameChainLengthMax = 8;
 
 export interface ServerWithoutValue {
   readonly server: string;

@@ -7,8 +7,11 @@ import { createRoute53Client, type Route53Change, type Route53Client, type Route
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
-import { route53ChangeAttemptsMax, txtTtlSeconds } from './limits.ts';
+import { txtTtlSeconds } from './limits.ts';
 import type { TxtChange } from './txt-change.ts';
+
+/** Attempts to change a record in Route 53 while other clients change it too. */
+const route53ChangeAttemptsMax = 5;
 
 export interface Route53Provider {
   readonly kind: 'route53';

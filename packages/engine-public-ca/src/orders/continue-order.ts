@@ -2,7 +2,7 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { AcmeError, parseAuthorization, parseOrder } from '../acme/responses.ts';
 import { certificateCodec, type Order, type PrivateKey } from '../facts.generated.ts';
-import { clockSkewMsMax, stepRetryMsMax } from '../limits.ts';
+import { stepRetryMsMax } from '../limits.ts';
 import { buildCsr } from '../private-keys.ts';
 import { formatTime } from '../status.ts';
 import { advanceAuthorizations } from './authorizations.ts';
@@ -10,6 +10,9 @@ import { type CheckedChain, checkChain } from './check-chain.ts';
 import { countFinalization } from './order-history.ts';
 import { getDefaultRenewalMs } from './renewal-window.ts';
 import { abandonOrder, isOrderTooOld, proceed, retry, type Step, type StepContext } from './step.ts';
+
+/** How far a new certificate's start may lie ahead of the cluster time. */
+const clockSkewMsMax = 60_000;
 
 const waitingForIssuance = 'the CA to issue the certificate';
 

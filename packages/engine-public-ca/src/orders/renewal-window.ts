@@ -2,8 +2,11 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { getObjectField } from '@lockstep/contract/json';
 import type { Certificate, IssuedCertificate, Version } from '../facts.generated.ts';
-import { windowCheckMsDefault, windowCheckMsMax, windowCheckMsMin, windowRetryMs } from '../limits.ts';
+import { windowCheckMsDefault, windowCheckMsMax, windowCheckMsMin } from '../limits.ts';
 import { proceed, type Step, type StepContext } from './step.ts';
+
+/** The interval after a failed request. */
+const windowRetryMs = 3_600_000;
 
 type Schedule = Partial<Pick<Certificate, 'renewMs' | 'windowStartMs' | 'windowEndMs' | 'windowCheckMs'>>;
 

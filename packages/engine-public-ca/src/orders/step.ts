@@ -14,8 +14,11 @@ import type {
   Role,
   Version,
 } from '../facts.generated.ts';
-import { errorLengthMax, historyPeriodMs, orderAgeMsMax, stepRetryMsInitial, stepRetryMsMax } from '../limits.ts';
+import { errorLengthMax, historyPeriodMs, stepRetryMsInitial, stepRetryMsMax } from '../limits.ts';
 import { readRevocationList } from '../records.ts';
+
+/** An order that the CA has not completed by then is abandoned. */
+const orderAgeMsMax = 86_400_000;
 
 export type Step = Decision<PubliccaFact>;
 

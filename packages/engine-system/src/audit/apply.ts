@@ -1,5 +1,4 @@
 import type { WritableState } from '@lockstep/contract/state';
-import { auditHashChainsPerNodeMax } from '../limits.ts';
 import {
   auditDevicesKey,
   auditedHeadersKey,
@@ -15,6 +14,9 @@ import {
   storedHeadersCodec,
   storedHeadsCodec,
 } from './facts.generated.ts';
+
+/** Maximum audit log hash chains tracked per node. Each audit device starts a new chain when the node restarts. */
+const auditHashChainsPerNodeMax = 128;
 
 export function applyAuditFact(state: WritableState, fact: AuditFact): undefined {
   switch (fact.type) {

@@ -5,10 +5,12 @@ import { booleanField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { listAllNames } from '@lockstep/contract/scan-keys';
-import { auditedHeadersMax } from '../limits.ts';
 import { applyAuditFact } from './apply.ts';
 import { type AuditFact, auditFacts } from './facts.generated.ts';
 import { auditChainHeadsPrefix, readAuditedHeaders, readAuditChainHeads } from './records.ts';
+
+/** Maximum number of audited headers. Every request is checked for them. */
+const auditedHeadersMax = 100;
 
 const route = createRouteFactory<AuditFact>();
 const header = caseInsensitiveField(

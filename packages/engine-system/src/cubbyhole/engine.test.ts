@@ -1,8 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { harnessCaller, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
-import { cubbyholeListKeysMax } from '../limits.ts';
-import { cubbyhole } from './engine.ts';
+import { cubbyhole, cubbyholeListKeysMax } from './engine.ts';
 import { cubbyholePrefix } from './keys.ts';
 
 test('a list above the limit fails instead of omitting keys', async () => {

@@ -5,9 +5,13 @@ import { bodyField, textField, withExactNumbers } from '@lockstep/contract/field
 import { type JsonObject, parseExactJson } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
-import { cubbyholeListKeysMax, cubbyholePathLengthMax } from '../limits.ts';
 import { type CubbyholeFact, cubbyholeFacts } from './facts.generated.ts';
 import { cubbyholePrefix, wrappedResponsePath } from './keys.ts';
+
+/** Maximum length of a cubbyhole path, which leaves room for the token id in the state key. */
+const cubbyholePathLengthMax = 512;
+/** Maximum keys read to list a cubbyhole, which is intended for only a few values. */
+export const cubbyholeListKeysMax = 10_000;
 
 const route = createBuiltInRouteFactory<CubbyholeFact>();
 const path = textField({ description: 'Path in the cubbyhole', default: '', max: cubbyholePathLengthMax });

@@ -1,5 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { namespaceNameLengthMax } from './limits.ts';
+
+const namespaceNameLengthMax = 64;
 
 /** Names that a request path could not tell from a built-in mount or from the root namespace. */
 const reservedNames: ReadonlySet<string> = new Set(['root', 'sys', 'auth', 'audit', 'identity', 'cubbyhole']);

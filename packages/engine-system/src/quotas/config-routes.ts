@@ -2,8 +2,10 @@ import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, listField } from '@lockstep/contract/fields';
 import type { SystemFact } from '../facts.generated.ts';
-import { rateLimitExemptPathsMax } from '../limits.ts';
 import { defaultRateLimitExemptPaths, readRateLimitExemptPaths } from './read-quotas.ts';
+
+/** Maximum number of paths exempt from rate limits. Every request is checked against them. */
+const rateLimitExemptPathsMax = 100;
 
 const route = createRouteFactory<SystemFact>();
 

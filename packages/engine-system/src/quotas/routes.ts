@@ -12,11 +12,14 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { MountRecord, Quota, SystemFact } from '../facts.generated.ts';
-import { mountPathLengthMax, quotasMax } from '../limits.ts';
+import { mountPathLengthMax } from '../limits.ts';
 import { getMountClass, findMountRecordByPath } from '../mount-table.ts';
 import { findMountableEngine, type MountableEngine } from '../mountable-engine.ts';
 import { quotaConfigRoutes } from './config-routes.ts';
 import { readQuotas } from './read-quotas.ts';
+
+/** Maximum number of quotas. Every request is checked against them. */
+const quotasMax = 1_000;
 
 const route = createRouteFactory<SystemFact>();
 const inheritable = booleanField({

@@ -11,8 +11,10 @@ import {
   reportImport,
   sendImport,
 } from './collection.ts';
-import { bcryptCostMax } from '../limits.ts';
 import type { StoredObject } from './storage.ts';
+
+/** Maximum cost of an imported bcrypt hash. Matches the server's limit. */
+const bcryptCostMax = 14;
 
 type SecretReader = (stored: StoredObject) => JsonObject;
 

@@ -1,7 +1,7 @@
 // Imports database connections and static roles. The source keeps rotating their passwords until it no longer has them.
 import type { JsonObject } from '@lockstep/client/client';
 import { toConnectionRequest } from '../kinds.ts';
-import { rawImportBatchSize, staticRotationMarginMs } from '../limits.ts';
+import { rawImportBatchSize } from '../limits.ts';
 import { listNames, type MigrationContext, reportUnenforcedRestriction } from '../migration.ts';
 import { reportCaveat, writeObjectToTarget } from '../objects.ts';
 import { describeConnectionWithoutTls } from '../plaintext.ts';
@@ -17,6 +17,9 @@ import {
   splitIntoBatches,
 } from './collection.ts';
 import type { StoredObject } from './storage.ts';
+
+/** Minimum time from a switch to the source's next rotation of a static role, for the operator to delete it there. */
+const staticRotationMarginMs = 10 * 60_000;
 
 export function createDatabaseImporter(mount: RawMount): RawImporter {
   return {

@@ -1,10 +1,15 @@
 import { hash } from 'node:crypto';
-import { rawEntriesAlwaysReadMax } from '../limits.ts';
 import { forEachConcurrently, listNames, type MigrationContext, type Mount } from '../migration.ts';
 import { getStringField, ResponseError } from '../migration-client.ts';
 import { mapConcurrently, type RawCollection, type RawEntry, type RawImporter } from './collection.ts';
 import { findRawImporter } from './importers.ts';
 import { openNamespaceStorage, StorageFormatError } from './storage.ts';
+
+/**
+ * Largest collection that is read completely while client writes are paused, which takes about a second.
+ * This also finds changes that bypassed the cluster.
+ */
+const rawEntriesAlwaysReadMax = 200;
 
 /** The validated contents of one collection. */
 interface CollectionChanges {

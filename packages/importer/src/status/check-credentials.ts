@@ -2,8 +2,12 @@ import type { JsonObject } from '@lockstep/client/client';
 import { importConcurrencyDefault } from '../limits.ts';
 import { listNames } from '../migration.ts';
 import { getStringField, ResponseError } from '../migration-client.ts';
-import { leasePrefixesMax, tokenLookupsMax } from './limits.ts';
 import { type LiveToken, runCheck, type StatusContext } from './migration-status.ts';
+
+/** Maximum tokens that are looked up in each namespace. Further tokens are counted as live. */
+const tokenLookupsMax = 2_000;
+/** Maximum lease prefixes that are listed in each namespace. With more, the leases count as not checked. */
+const leasePrefixesMax = 5_000;
 
 /**
  * Reports the live tokens and leases in one namespace of the source.

@@ -3,8 +3,10 @@ import { getStringField, ResponseError } from '../migration-client.ts';
 import { checkCredentials } from './check-credentials.ts';
 import { checkForwarding, checkSeals } from './check-cluster.ts';
 import { checkMfaEnforcements, checkMounts } from './check-mounts.ts';
-import { namespacesMax } from './limits.ts';
 import { readRequired, reportUnreachableServer, runCheck, type StatusContext } from './migration-status.ts';
+
+/** Maximum namespaces of the source that are checked. */
+const namespacesMax = 5_000;
 
 /** Finds the dependencies on the source Vault in all of its namespaces. Changes neither server. */
 export async function checkMigration(root: StatusContext, quietSeconds: number): Promise<void> {

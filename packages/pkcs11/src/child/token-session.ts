@@ -1,7 +1,9 @@
-import { slotsMax } from '../limits.ts';
 import { describeToken, Pkcs11Error, type TokenSelector } from '../protocol.ts';
 import { type Cryptoki, CryptokiError, readWords, wordBytes } from './cryptoki.ts';
 import { MissingKeyError } from './token-keys.ts';
+
+/** Maximum slots of a library. */
+const slotsMax = 4096;
 
 const CKF_OS_LOCKING_OK = 0x2;
 const CKF_SERIAL_SESSION = 0x4;

@@ -2,7 +2,11 @@ import type { Readable } from 'node:stream';
 import { isObject } from '@lockstep/contract/fields';
 import { tryParseJson } from '@lockstep/contract/json';
 import { truncateText } from '@lockstep/contract/truncate-text';
-import { stderrLineLengthMax, stderrLinesMax } from '../limits.ts';
+
+/** Maximum stderr lines retained to explain why a plugin exited. */
+const stderrLinesMax = 20;
+/** Maximum characters retained per stderr line. */
+const stderrLineLengthMax = 500;
 
 /** Retains the last lines of a process's stderr, to explain why it exited. */
 export class StderrTail {

@@ -1,7 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Readable } from 'node:stream';
-import { handshakeLineLengthMax, pluginOutputBytesPerWindowMax, pluginOutputWindowMs } from '../limits.ts';
+import { pluginOutputBytesPerWindowMax, pluginOutputWindowMs } from '../limits.ts';
 import { StderrTail } from './stderr-tail.ts';
+
+/** Maximum characters in the handshake line, including the certificate. */
+const handshakeLineLengthMax = 16 * 1024;
 
 export interface SupervisedProcessOptions {
   readonly path: string;

@@ -1,16 +1,13 @@
 import { computeBackoffMs } from '@lockstep/contract/backoff';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
-import {
-  pluginCallTimeoutMs,
-  processesPerPluginMax,
-  pluginRestartDelayMs,
-  pluginRestartDelayMsMax,
-  pluginStableUptimeMs,
-} from '../limits.ts';
+import { pluginCallTimeoutMs, pluginRestartDelayMs, pluginRestartDelayMsMax, pluginStableUptimeMs } from '../limits.ts';
 import { createPluginUnavailableError } from './await-plugin.ts';
 import type { PluginProtocol } from './handshake.ts';
 import { startVaultPluginProcess, type VaultPluginProcess } from './vault-process.ts';
+
+/** Maximum processes for a plugin that needs one per database connection or mount. */
+const processesPerPluginMax = 16;
 
 /** The assignment of one instance, a database connection or a mount, to a plugin process. */
 export interface PluginProcessAssignment {

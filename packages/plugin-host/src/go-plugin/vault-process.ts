@@ -5,12 +5,7 @@ import { type Server, status } from '@grpc/grpc-js';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
 import { redact } from '@lockstep/contract/redact';
-import {
-  concurrentPluginCallsMax,
-  pluginExitStatusTimeoutMs,
-  unresponsivePluginTimeoutMs,
-  pluginStartTimeoutMs,
-} from '../limits.ts';
+import { concurrentPluginCallsMax, unresponsivePluginTimeoutMs, pluginStartTimeoutMs } from '../limits.ts';
 import { copyVerifiedPluginFile } from '../pinned-file.ts';
 import { createPluginUnavailableError, awaitPluginCall } from './await-plugin.ts';
 import { PluginCallError, PluginGrpcClient } from './plugin-client.ts';
@@ -18,6 +13,9 @@ import { type PluginHandshake, type PluginProtocol, buildHandshakeEnvironment, p
 import { healthCheckMethod, type GrpcMethod, multiplexingSupportMethod, shutdownMethod } from './messages.ts';
 import { generateClientIdentity } from './client-identity.ts';
 import { PluginOutputLimitMonitor, SupervisedProcess } from './supervised-process.ts';
+
+/** Time to wait for a plugin's exit status after its connection breaks, which usually means that it exited. */
+const pluginExitStatusTimeoutMs = 1_000;
 
 interface ProcessParts {
   readonly program: SupervisedProcess;

@@ -15,7 +15,9 @@ import {
   WireError,
 } from '@lockstep/contract/wire';
 import { empty, type EmptyMessage, type GrpcMethod } from '../go-plugin/messages.ts';
-import { responseFieldBytesMax } from '../limits.ts';
+
+/** Maximum size of a response apart from its data. The log stores most of a login's result. */
+const responseFieldBytesMax = 256 * 1024;
 
 /** A protobuf `map<string, string>`. */
 export type MapMessage = readonly { readonly key: string; readonly value: string }[];

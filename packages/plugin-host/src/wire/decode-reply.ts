@@ -11,14 +11,7 @@ import type {
   PluginResult,
   StringMap,
 } from '../backend.ts';
-import {
-  backendErrorLengthMax,
-  internalDataBytesMax,
-  responseItemLengthMax,
-  responseItemsMax,
-  responseJsonDepthMax,
-  responseJsonValuesMax,
-} from '../limits.ts';
+import { responseJsonValuesMax } from '../limits.ts';
 import {
   type AliasMessage,
   type AuthMessage,
@@ -30,6 +23,17 @@ import {
   type SecretMessage,
   tokenTypes,
 } from './backend-messages.ts';
+
+/** Maximum nesting depth of the JSON in a response. V8 can parse deeper than it can stringify. */
+const responseJsonDepthMax = 64;
+/** Maximum size of a lease's or login's internal data, which the log stores. */
+const internalDataBytesMax = 64 * 1024;
+/** Maximum items in a list or map of a response outside its data, such as policies, group aliases or special paths. */
+const responseItemsMax = 2_048;
+/** Maximum characters in such an item, or in a name. */
+const responseItemLengthMax = 4_096;
+/** Maximum characters of an error message from a secret or auth plugin. Longer ones are truncated. */
+const backendErrorLengthMax = 4_096;
 
 /** Converts the reply to a request. Throws `WireError` if it is invalid or exceeds a limit. */
 export function decodeReply({ response, error }: HandleRequestReply): PluginResult {

@@ -1,7 +1,13 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { PasswordPolicy } from '@lockstep/contract/generate-password';
 import { type HclBlock, type HclEntry, parseHcl, quoteTruncated, createPolicySyntaxError } from '../hcl.ts';
-import { charsetLengthMax, passwordLengthMax, passwordLengthMin } from './limits.ts';
+
+/** Minimum password length, as in Vault. Shorter passwords are trivial to guess. */
+const passwordLengthMin = 4;
+/** Maximum password length, as in Vault. Some databases reject longer passwords. */
+const passwordLengthMax = 100;
+/** Maximum number of characters in a charset. */
+const charsetLengthMax = 1_000;
 
 /**
  * Parses a password policy in Vault's syntax: `length = 24` and blocks such as `rule "charset" { charset = "abc"

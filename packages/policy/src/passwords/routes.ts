@@ -9,8 +9,11 @@ import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import type { PolicyFact } from '../facts.generated.ts';
 import { passwordPolicyStorageKey, passwordPolicyPrefix } from '../keys.ts';
-import { policiesPerNamespaceMax, passwordPolicyBytesMax } from '../limits.ts';
+import { policiesPerNamespaceMax } from '../limits.ts';
 import { parsePasswordPolicy } from './password-policy.ts';
+
+/** Maximum size of a password policy, which is parsed for each password. */
+const passwordPolicyBytesMax = 64 * 1024;
 
 const route = createRouteFactory<PolicyFact>();
 const name = caseInsensitiveField(textField({ description: 'Name of the password policy', required: true }));

@@ -5,8 +5,10 @@ import { tryParseJson } from '@lockstep/contract/json';
 import { Secret } from '@lockstep/contract/secret';
 import type * as GoogleAuth from 'google-auth-library';
 import { requestJson, requireStringField } from '../request-json.ts';
-import { cloudTokenRefreshMarginMs } from '../limits.ts';
 import { loadOptionalPackage } from '@lockstep/contract/optional-package';
+
+/** Time before expiry at which a cloud access token is refreshed. */
+const cloudTokenRefreshMarginMs = 60_000;
 
 /** Google Cloud credentials: a service account key, or the account attached to the instance or pod. */
 export type GcpAccount =

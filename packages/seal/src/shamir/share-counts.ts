@@ -1,5 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { shamirSharesMax } from '../limits.ts';
+
+/** Maximum number of Shamir shares. The x coordinate is one byte, and x = 0 is the secret itself. */
+const shamirSharesMax = 255;
 
 /** Validates `secret_shares` and `secret_threshold` by Vault's rules. Throws `invalid-input` on a violation. */
 export function checkShareCounts({ shares, threshold }: { readonly shares: number; readonly threshold: number }): void {

@@ -2,7 +2,9 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { symmetricKeyBytes } from '../keyring.ts';
-import { encodedShareLengthMax } from '../limits.ts';
+
+/** Maximum length of an encoded share. Longer input is rejected without being decoded. */
+const encodedShareLengthMax = 128;
 
 // A Shamir share consists of y (32 bytes) and x (1 byte), as in Vault, followed by a checksum (4 bytes). The checksum
 // detects typos and shares from another set. It is a truncated HMAC-SHA256 of y and x, keyed with the public ID of the

@@ -5,8 +5,10 @@ import { Secret } from '@lockstep/contract/secret';
 import { RecordBatchEncryptor, RecordDecryptor, saltBytes } from '../aead.ts';
 import { generateSymmetricKey } from '../keyring.ts';
 import { toKeyObject } from '../key-object.ts';
-import { staticKeyBytes } from '../limits.ts';
 import type { Random } from '../random.ts';
+
+/** Required size of a static seal's key file. */
+const staticKeyBytes = 32;
 
 export const staticSealType = 'static';
 

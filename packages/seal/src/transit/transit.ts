@@ -3,7 +3,9 @@ import { SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { requestJson, requireStringField } from '../request-json.ts';
 import type { KeyManagementService } from '../envelope-seal.ts';
-import { transitTokenRenewalTimeoutMs } from '../limits.ts';
+
+/** Timeout for renewing the transit seal's token. It is short so that renewal does not delay unsealing. */
+const transitTokenRenewalTimeoutMs = 1_000;
 
 /**
  * Settings of Vault's `seal "transit"` block, which uses a transit key in another Lockstep, Vault or OpenBao cluster.

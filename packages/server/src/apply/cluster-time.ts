@@ -13,8 +13,12 @@ import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { getJobRunTime, jobRunTimeStoragePrefix, setJobRunTime } from '@lockstep/storage/schedule-index';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
 import { readStoredRewinds, rewindsStorageKey } from '@lockstep/storage/time-rewinds';
-import { timeGapsMax, timeStabilizationMs } from '../limits.ts';
 import type { HostFact } from './facts.generated.ts';
+
+/** How long the cluster must run before a gap in its time counts as elapsed. An alert on Friday is read on Monday. */
+const timeStabilizationMs = 72 * 3_600_000;
+/** Maximum number of gaps in the checkpoint. The newest two are then merged, which only delays deletions. */
+const timeGapsMax = 64;
 
 type State = Pick<ReadableState, 'get'>;
 

@@ -9,7 +9,12 @@ import {
   eventBlocksCodec,
   type EventRecord,
 } from './facts.generated.ts';
-import { eventHistoryBytesMax } from '../limits.ts';
+
+/**
+ * Maximum size of the replayable event history. It holds over 100,000 events: minutes at full write load, otherwise
+ * days.
+ */
+export const eventHistoryBytesMax: number = 16 * 1024 * 1024;
 
 /** Log index and time of the last snapshot restore. Both are 0 if there was none. */
 export interface LastSnapshotRestore {

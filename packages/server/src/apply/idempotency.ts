@@ -2,12 +2,16 @@ import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { ReadableState } from '@lockstep/contract/state';
-import { idempotencyKeyLengthMax, idempotencyTtlMs } from '../limits.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
 import { type IdempotencyRequest, idempotencyRecordCodec } from '@lockstep/contract/log.generated';
 import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
 import type { FactApplyResult } from './transaction.ts';
+
+/** Lifetime of an idempotency record, measured by the timestamps of log entries. */
+export const idempotencyTtlMs = 600_000;
+/** Maximum length of an idempotency key. Keys are hashed, so longer ones have no benefit. */
+const idempotencyKeyLengthMax = 255;
 
 /** The stored outcome of an earlier request with the same idempotency key, token, path and body. */
 export interface IdempotentOutcome {

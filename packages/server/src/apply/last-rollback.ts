@@ -7,7 +7,9 @@ import {
   recoveriesCodec,
   type Recovery,
 } from '@lockstep/contract/log.generated';
-import { retainedEpochsMax } from '../limits.ts';
+
+/** Maximum number of epoch IDs in the state. The scan for orphaned database accounts tries one key for each. */
+const retainedEpochsMax = 8;
 
 interface LastRestore {
   readonly index: number;

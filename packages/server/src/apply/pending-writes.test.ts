@@ -1,8 +1,7 @@
 import { LogIndex, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import type { TransactionResult } from './apply-transaction.ts';
-import { cachedApplyResultsMax } from '../limits.ts';
-import { PendingWrites, type WriteOutcome } from './pending-writes.ts';
+import { PendingWrites, type WriteOutcome, cachedApplyResultsMax } from './pending-writes.ts';
 
 const applied: TransactionResult = { kind: 'applied', results: [{ version: 1 }] };
 const position = (index: number, term: number, ordinal = 0) => ({ index: LogIndex(index), term: Term(term), ordinal });

@@ -1,8 +1,13 @@
 import type { LogIndex, Term } from '@lockstep/contract/ids';
 import type { TransactionResult } from './apply-transaction.ts';
 import type { EventNotifier } from './event-notifier.ts';
-import { cachedApplyResultsMax } from '../limits.ts';
 import { DeadlineTracker } from './wait.ts';
+
+/**
+ * Number of recent log entries whose results are cached. A follower may apply a write that it forwarded before the
+ * leader tells it the write's log index, and must then look up the result.
+ */
+export const cachedApplyResultsMax = 1024;
 
 /** The outcome of a proposed transaction, as known to this node. */
 export type WriteOutcome =

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 import { decodeControlEntry, encodeControlEntry } from './control-entry.ts';
 import type { Recovery } from '@lockstep/contract/log.generated';
-import { recordRecovery, buildRecoveryHistoryReply } from './recoveries.ts';
-import { recoveryHistoryEntriesMax } from '../limits.ts';
+import { recordRecovery, buildRecoveryHistoryReply, recoveryHistoryEntriesMax } from './recoveries.ts';
 
 const recovery = (epoch: number): Recovery => ({
   epoch,

@@ -4,8 +4,13 @@ import { recoveryHistoryStorageKey } from '@lockstep/engine-system/keys';
 import { recoveriesCodec, type Recovery } from '@lockstep/contract/log.generated';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { LogEntryWriteBuffer, StateDb } from '@lockstep/storage/state-db';
-import { recoveryHistoryEntriesMax } from '../limits.ts';
 import { writeCarriedEpochs } from './last-rollback.ts';
+
+/**
+ * Maximum number of forced recoveries retained in the state. They are rare, and `sys/cluster/members` returns all of
+ * them.
+ */
+export const recoveryHistoryEntriesMax = 16;
 
 /**
  * Appends a forced recovery to the recovery history in the replicated state, so that it is still known after log

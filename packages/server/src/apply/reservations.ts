@@ -5,8 +5,13 @@ import type { MountId } from '@lockstep/contract/ids';
 import { memoizeParser, type ReadableState, type WritableState } from '@lockstep/contract/state';
 import { internalMountId } from '@lockstep/storage/mounts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
-import { reservationLifetimeMs, reservationsMax, reservationsPerTenantMax } from '../limits.ts';
+import { reservationLifetimeMs } from '../limits.ts';
 import { type KeysReserved, type StoredReservations, storedReservationsCodec } from './facts.generated.ts';
+
+/** Maximum reservations in the cluster, which share one record. Apply depends on it. */
+const reservationsMax = 128;
+/** Maximum reservations of one tenant, which leaves room for others. Apply depends on it. */
+export const reservationsPerTenantMax = 32;
 
 /** A storage key of a mount. */
 export interface MountKey {

@@ -13,7 +13,7 @@ import {
   type PendingRestore,
 } from './control-entry.ts';
 import { appendEvents } from './event-history.ts';
-import { applyStepWorkMax, dryRunWorkMax, earlyRefusalWorkMin, logEntriesWithPreRestoreKeysMax } from '../limits.ts';
+import { applyStepWorkMax } from '../limits.ts';
 import type { EventRecord } from './facts.generated.ts';
 import { writeLastRecovery } from './last-rollback.ts';
 import { internalMountId, rootNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
@@ -27,6 +27,16 @@ import { findEngineForMountId } from './mount-engines.ts';
 import { isInWritableNamespace } from './namespace-mounts.ts';
 import { readTimeRewinds } from './cluster-time.ts';
 import { runUntil, startWorkMeter } from './work.ts';
+
+/**
+ * Maximum number of log entries after a restore that may still be encrypted with the pre-restore keys. The leader can
+ * append such entries while the restore is being committed.
+ */
+const logEntriesWithPreRestoreKeysMax = 10_000;
+/** Counted work at which a dry run stops. It suffices for the largest KV move. */
+const dryRunWorkMax = 48_000;
+/** Counted work from which a transaction that exceeds a quota in its dry run is not proposed. */
+const earlyRefusalWorkMin = 1_000;
 
 /**
  * Installs snapshot restores once they are committed. Later log entries are not applied until the restore completes.

@@ -2,8 +2,12 @@ import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { type NamespaceId, type NodeId, rootNamespace } from '@lockstep/contract/ids';
 import type { AppLayerRequestOutcome, AppLayerRequestToMember, Consensus } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
-import { memberQueryPeerCheckIntervalMs, memberQueryResponseBytesMax } from '../limits.ts';
 import { TenantQueryQueues } from './query-queue.ts';
+
+/** Interval at which a member query checks that the node it waits for is still reachable. */
+const memberQueryPeerCheckIntervalMs = 500;
+/** Maximum size of a node's response to a member query: half of a peer frame. */
+const memberQueryResponseBytesMax = 4 * 1024 * 1024;
 
 /** The reason why a member gave no result. */
 export interface MemberRefusal {

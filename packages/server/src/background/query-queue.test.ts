@@ -1,7 +1,7 @@
 import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { queryingTenantsMax, queuedQueriesMax } from '../limits.ts';
-import { createQueryQueue, TenantQueryQueues } from './query-queue.ts';
+import { queuedQueriesMax } from '../limits.ts';
+import { createQueryQueue, TenantQueryQueues, queryingTenantsMax } from './query-queue.ts';
 
 test('runs searches in order, continues after a failure, and rejects when the queue is full', async () => {
   const queue = createQueryQueue();

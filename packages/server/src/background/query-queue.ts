@@ -1,7 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
-import { queryingTenantsMax, queuedQueriesMax } from '../limits.ts';
+import { queuedQueriesMax } from '../limits.ts';
+
+/** Maximum number of tenants that wait for a query of all members. It bounds the memory of their queues. */
+export const queryingTenantsMax = 64;
 
 /** Returns a queue that runs one query at a time. It throws `rate-limited` if `queriesMax` are running or waiting. */
 export function createQueryQueue(queriesMax: number = queuedQueriesMax): ConcurrencyLimiter {

@@ -6,7 +6,14 @@ import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import { syncPath } from '@lockstep/platform/files';
 import type { DiskBudget, DiskReservation } from '@lockstep/storage/disk-budget';
 import type { Logger } from '../telemetry/log.ts';
-import { ballastFileChunkBytes, freeSpaceToBallastSizeRatioMin } from './limits.ts';
+
+/** Bytes written to the ballast file between fsyncs. Small chunks avoid stalling Raft log writes on the same disk. */
+const ballastFileChunkBytes = 1 * 1024 * 1024;
+/**
+ * The ballast file is created only if free space is at least the warning threshold plus this multiple of the file's
+ * size. This keeps the file from filling the disk.
+ */
+export const freeSpaceToBallastSizeRatioMin = 2;
 
 export const ballastFileName = 'ballast';
 

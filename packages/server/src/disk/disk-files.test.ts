@@ -6,9 +6,8 @@ import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import { DiskBudget } from '@lockstep/storage/disk-budget';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { createLogger } from '../telemetry/log.ts';
-import { BallastFile, ballastFileName } from './ballast.ts';
-import { PeerLogPositionFile, peerLogPositionFileName } from './high-water-mark-file.ts';
-import { freeSpaceToBallastSizeRatioMin, peerLogPositionFileBytesMax } from './limits.ts';
+import { BallastFile, ballastFileName, freeSpaceToBallastSizeRatioMin } from './ballast.ts';
+import { PeerLogPositionFile, peerLogPositionFileName, peerLogPositionFileBytesMax } from './high-water-mark-file.ts';
 import { readQuarantineReason, writeQuarantineReason } from './quarantine-file.ts';
 
 let directory: string;

@@ -5,7 +5,14 @@ import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import type { PeerTermAndCommitIndex, PeerTermAndCommitIndexStore } from '@lockstep/core/members/member-reports';
 import { toErrorLogFields, type Logger } from '../telemetry/log.ts';
-import { peerLogPositionFileBytesMax, peerLogPositionFlushIntervalMs } from './limits.ts';
+
+/**
+ * Interval at which a node saves each peer's highest reported log position. Losing the latest positions in a crash is
+ * tolerable: they serve only to detect peers whose disks were rolled back.
+ */
+const peerLogPositionFlushIntervalMs = 5_000;
+/** Maximum size of the file that stores each peer's highest log position. Far more than any cluster needs. */
+export const peerLogPositionFileBytesMax: number = 1 * 1024 * 1024;
 
 export const peerLogPositionFileName = 'FOOTPRINTS';
 

@@ -9,9 +9,21 @@ import { measureState, type StateSize } from '@lockstep/storage/state-directory'
 import { type Logger, logTaskFailure } from '../telemetry/log.ts';
 import { BallastFile } from './ballast.ts';
 import { PeerLogPositionFile } from './high-water-mark-file.ts';
-import { compactionShareOfThreshold, freeSpaceToStateSizeRatioMin, stateSizeCheckIntervalMs } from './limits.ts';
 import { readQuarantineReason, writeQuarantineReason } from './quarantine-file.ts';
 import { logConsensusEvent } from '../telemetry/consensus-log.ts';
+
+/**
+ * A node also warns unless this multiple of its state's size is free above the disk-full threshold. Installing a
+ * snapshot needs a second copy of the state, and RocksDB needs room to compact it.
+ */
+const freeSpaceToStateSizeRatioMin = 1.25;
+/** Interval between measurements of the state's size. One reads the size of every file, up to 64 for each GiB. */
+const stateSizeCheckIntervalMs = 5_000;
+/**
+ * Share of the disk-full threshold that is meant for a compaction.
+ * The threshold rises if the state's compactions need more.
+ */
+const compactionShareOfThreshold = 0.5;
 
 /** Free disk space thresholds; see docs/operations/disk.md. */
 export interface DiskConfig {

@@ -2,8 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { runBatch } from './batch.ts';
-import { batchWriteBytesMax } from './limits.ts';
+import { runBatch, batchWriteBytesMax } from './batch.ts';
 
 test('keeps no result after its client has disconnected, although an item is still running', async () => {
   const disconnect = new AbortController();

@@ -7,15 +7,15 @@ import type { ApiRequest, RequestHandler, UnaryResponse } from '../request/api-r
 import type { ErrorReply } from '../request/response-format.ts';
 import type { MemoryReservation } from './connection-tracker.ts';
 import { validateHeaderValue } from './credentials.ts';
-import {
-  batchBytesMax,
-  batchItemsMax,
-  batchWriteBytesMax,
-  batchWriteTimeoutMs,
-  headerBytesMax,
-  headerValueBytesMax,
-  requestOverheadBytes,
-} from './limits.ts';
+import { batchBytesMax, batchItemsMax, headerBytesMax, headerValueBytesMax, requestOverheadBytes } from './limits.ts';
+
+/**
+ * Maximum size of the results in one write, unless it has only one.
+ * It is below a gRPC client's default limit for a message.
+ */
+export const batchWriteBytesMax: number = 1 * 1024 * 1024;
+/** Time after which a client that does not read the results of its batch is disconnected. */
+const batchWriteTimeoutMs = 30_000;
 
 /** The connection that carries a batch. */
 export interface BatchConnection<Result> {

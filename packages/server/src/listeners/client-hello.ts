@@ -1,7 +1,13 @@
 // Waits for a connection's whole ClientHello, and leaves it in the socket's buffer for OpenSSL.
 // The message can span several TCP segments and several TLS records (RFC 8446, section 5.1).
 import type { Socket } from 'node:net';
-import { clientHelloBytesMax, clientHelloRecordsMax, tlsHandshakeTimeoutMs } from './limits.ts';
+import { tlsHandshakeTimeoutMs } from './limits.ts';
+
+/**
+ * Bounds of a ClientHello, which is buffered until it is complete. One with a post-quantum key share has about 2 KiB.
+ */
+const clientHelloBytesMax = 32 * 1024;
+const clientHelloRecordsMax = 64;
 
 const handshakeContentType = 22;
 const clientHelloType = 1;

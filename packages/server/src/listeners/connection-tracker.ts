@@ -6,13 +6,23 @@ import { BoundedConnectionSet, getNetworkPrefix, formatRemoteAddress } from '@lo
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { interceptConnections } from '@lockstep/core/peers/filter-connections';
 import { HandshakeLimiter } from '@lockstep/core/peers/handshake-limiter';
-import { inFlightRequestBytesMax, unauthenticatedInFlightBytesMax } from './limits.ts';
 import { normalizeRemoteAddress } from './credentials.ts';
 import type { HandshakeQueue } from './handshake-queue.ts';
 import { getThreadShare, type PortSharing } from './port-sharing.ts';
 import { type ForwardedForConfig, type RequestOrigin, resolveRequestOrigin } from './proxy/forwarded-headers.ts';
 import { type ProxyProtocolConfig, readProxyHeader } from './proxy/proxy-protocol.ts';
 import { UnfinishedHandshakes } from './unfinished-handshakes.ts';
+
+/**
+ * Maximum memory for authenticated requests in flight per listener, sized for a few hundred busy clients with large
+ * bodies.
+ */
+const inFlightRequestBytesMax = 256 * 1024 * 1024;
+/**
+ * Maximum memory for unauthenticated requests in flight. Beyond it, the unauthenticated connection that uses the most
+ * is closed.
+ */
+export const unauthenticatedInFlightBytesMax: number = 32 * 1024 * 1024;
 
 /** The load balancers that a listener trusts to report client addresses. By default it trusts none. */
 export interface ProxyConfig {

@@ -1,5 +1,9 @@
-import { checksPerDrainRound, drainCheckIntervalMs } from './limits.ts';
 import type { ListenerOptions } from './listener.ts';
+
+/** Interval at which a listener checks whether its clients should leave. */
+const drainCheckIntervalMs = 500;
+/** Checks between two rounds of draining. A client that has no other node reconnects at most once in each round. */
+const checksPerDrainRound = 4;
 
 /**
  * Calls `drain` repeatedly while clients should leave, because a client may reconnect to the same node. The first round

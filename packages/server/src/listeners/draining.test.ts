@@ -2,9 +2,8 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { startGrpcListener } from './grpc/grpc-server.ts';
+import { startGrpcListener, grpcKeepaliveMs } from './grpc/grpc-server.ts';
 import { startHttpListener } from './http/http-server.ts';
-import { grpcKeepaliveMs } from './limits.ts';
 import type { ListenerOptions } from './listener.ts';
 
 let started = Promise.withResolvers<void>();

@@ -3,11 +3,10 @@ import { connect, Socket } from 'node:net';
 import { createServer } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { VirtualEventLoop } from '../request/overload/event-loop.fixture.ts';
-import { overloadIntervalMs, queueDelayTargetMs, turnBudgets } from '../request/overload/limits.ts';
-import { TurnScheduler } from '../request/overload/turn-scheduler.ts';
+import { overloadIntervalMs, queueDelayTargetMs } from '../request/overload/limits.ts';
+import { TurnScheduler, turnBudgets } from '../request/overload/turn-scheduler.ts';
 import { ConnectionTracker, rejectAllTokens } from './connection-tracker.ts';
-import { HandshakeQueue } from './handshake-queue.ts';
-import { overloadedConnectionsPerNetworkMax } from './limits.ts';
+import { HandshakeQueue, overloadedConnectionsPerNetworkMax } from './handshake-queue.ts';
 import { bindServer } from './port-sharing.ts';
 
 const handshakeMs = turnBudgets.handshake.ms;

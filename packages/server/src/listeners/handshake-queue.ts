@@ -3,7 +3,13 @@ import { overloadIntervalMs, queueDelayTargetMs } from '../request/overload/limi
 import { OverloadDetector } from '../request/overload/overload-detector.ts';
 import type { Task, TurnScheduler } from '../request/overload/turn-scheduler.ts';
 import { awaitClientHello, hasClientHello, hasClientLeft } from './client-hello.ts';
-import { overloadedConnectionsPerNetworkMax, shedPerHandshakeMax } from './limits.ts';
+
+/**
+ * Connections of one client network that may wait for their handshakes under overload. Further ones are closed at once.
+ */
+export const overloadedConnectionsPerNetworkMax = 64;
+/** Most waiting connections that are shed for each handshake, because closing a thousand at once would delay Raft. */
+const shedPerHandshakeMax = 32;
 
 export interface HandshakeQueueOptions {
   readonly scheduler: TurnScheduler;

@@ -2,8 +2,8 @@ import { parseExactJson } from '@lockstep/contract/json';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LockstepError } from '@lockstep/contract/errors';
-import { parseJsonObject, scanJson } from './json-body.ts';
-import { jsonDepthMax, jsonScanPassesMax, jsonTokensMax } from './limits.ts';
+import { parseJsonObject, scanJson, jsonDepthMax, jsonTokensMax } from './json-body.ts';
+import { jsonScanPassesMax } from './limits.ts';
 
 const parse = (text: string): unknown => parseJsonObject(Buffer.from(text)).data;
 const buildNested = (depth: number): string => `${'{"a":'.repeat(depth)}1${'}'.repeat(depth)}`;

@@ -3,14 +3,23 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { parseExactJson } from '@lockstep/contract/json';
 import type { ApiRequest, RequestFields } from '../request/api-request.ts';
-import {
-  combinedBytesMax,
-  combinedItemsMax,
-  combinedValuesMax,
-  jsonDepthMax,
-  verbatimJsonNumbersPerBodyMax,
-  jsonTokensMax,
-} from './limits.ts';
+
+/** Maximum JSON nesting depth. V8 can parse deeper than it can stringify, and Vault clients never exceed 10. */
+export const jsonDepthMax = 64;
+/** Maximum number of JSON tokens in a request body. It limits parsing time to about 3 ms. */
+export const jsonTokensMax: number = 32 * 1024;
+/**
+ * Maximum number of numeric literals in a request body that must be kept as text to preserve their format, such as
+ * `1.10`. Each costs as much to parse as 20 ordinary JSON tokens.
+ */
+const verbatimJsonNumbersPerBodyMax = 4 * 1024;
+/**
+ * Limits of a combined request: its items, its bytes, and the values of all fields.
+ * With them, its audit lines hash each value separately and fit in a datagram.
+ */
+const combinedItemsMax = 32;
+const combinedBytesMax = 8 * 1024;
+const combinedValuesMax = 192;
 
 /**
  * Parses an untrusted JSON object. The bytes are scanned first, because a crafted megabyte blocks `JSON.parse` for

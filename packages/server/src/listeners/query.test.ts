@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { queryParametersMax } from './limits.ts';
-import { parseQuery } from './query.ts';
+import { parseQuery, queryParametersMax } from './query.ts';
 
 test.each([
   ['a=%zz', 'query has an invalid percent-encoding'],

@@ -1,5 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { queryParametersMax } from './limits.ts';
+
+/** Maximum number of query parameters or form fields. No route has this many. */
+export const queryParametersMax = 128;
 
 /** Parses a query or form in `application/x-www-form-urlencoded` format. A repeated name becomes a list. */
 export function parseQuery(query: string): { readonly [name: string]: string | readonly string[] } {

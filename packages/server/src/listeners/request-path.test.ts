@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { pathSegmentBytesMax } from '../limits.ts';
-import { normalizeRequestPath } from '../request/routing/normalize-path.ts';
+import { normalizeRequestPath, pathSegmentBytesMax } from '../request/routing/normalize-path.ts';
 import { parseRequestPath } from './request-path.ts';
 import { requestPathBytesMax, requestPathSegmentsMax } from '../limits.ts';
 

@@ -8,12 +8,12 @@ import { startGrpcListener } from './grpc/grpc-server.ts';
 import { startHttpListener } from './http/http-server.ts';
 import {
   bodyChunksMax,
-  healthWatchesMax,
   requestOverheadBytes,
   unauthenticatedBodyBytesMax,
   unauthenticatedConnectionsMax,
-  unauthenticatedInFlightBytesMax,
 } from './limits.ts';
+import { unauthenticatedInFlightBytesMax } from './connection-tracker.ts';
+import { healthWatchesMax } from './grpc/health.ts';
 import type { Listener } from './listener.ts';
 import { testCertificate } from './test-certificate.fixture.ts';
 import type { TokenChecker } from './connection-tracker.ts';

@@ -1,7 +1,11 @@
 import type { Socket } from 'node:net';
 import type { Server } from 'node:tls';
 import { formatRemoteAddress } from '@lockstep/net/bounded-connections';
-import { handshakeReadIntervalMs, readingHandshakesMax } from './limits.ts';
+
+/** Maximum unfinished handshakes from which a listener reads at once. Each can cost several milliseconds. */
+const readingHandshakesMax = 32;
+/** Time after which a listener reads from the next unfinished handshakes, if there are more. */
+const handshakeReadIntervalMs = 2;
 
 /**
  * Bounds the TLS handshakes of a listener that can continue in one event loop turn. OpenSSL processes a client's later

@@ -1,4 +1,3 @@
-import { raftWaitDuringShutdownMs, backgroundWorkShutdownTimeoutMs } from '../limits.ts';
 import { createJoinCredentialsSource } from './open-members.ts';
 import { startCertificateReloaders } from './config/certificate-reloader.ts';
 import { startCaConfigMapPublisher } from './tls/publish-ca.ts';
@@ -20,6 +19,17 @@ import { isDraining, isServing, startHealthReporting } from './health/node-healt
 import { type RequestWorkersOptions, startRequestWorkers } from './workers/request-workers.ts';
 import { readResourceLimits } from './workers/resource-limits.ts';
 import { chooseWorkerCount } from './workers/worker-count.ts';
+
+/**
+ * Maximum time that a request waits for Raft during shutdown. It is shorter than the listeners' grace period, which
+ * leaves time to audit the request and respond.
+ */
+export const raftWaitDuringShutdownMs = 3_000;
+/**
+ * How long background work waits for Raft during shutdown. Without a limit, a sealed node or one without a quorum would
+ * hang.
+ */
+export const backgroundWorkShutdownTimeoutMs = 1_500;
 
 interface ListenerDependencies extends Pick<RequestWorkersOptions, 'state' | 'offload'> {
   readonly opened: AsyncDisposableStack;

@@ -19,12 +19,14 @@ import type { RequestMeasurements } from '../request/in-flight-request.ts';
 import { handleRequest } from '../request/handle-request.ts';
 import { tooManyRequests } from '../request/response-format.ts';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
-import { requestsLoggedPerSecondMax } from '../telemetry/limits.ts';
 import { LogRateLimiter } from '../telemetry/log-rate-limiter.ts';
 import { getTurnKey, createRootOnlyError, type MaybeScopedRequest, rootScope } from '../request/scope.ts';
 import { parseWrapTtl } from '../request/credentials/wrapping-token.ts';
 import { chargeNodeRequest, mayBeNamespacedNodeRequest, resolveNodeRequestScope } from './routes/scope-node-request.ts';
 import { warnUnlessReplicated } from '../request/standby/await-standby.ts';
+
+/** Maximum number of requests logged per second at debug level, so that clients cannot flood the log. */
+const requestsLoggedPerSecondMax = 100;
 
 /** Creates the request handler that the HTTP and gRPC listeners share. */
 export function createRequestHandler(

@@ -7,12 +7,15 @@ import { requireMovableNodeData } from '../disk/set-aside.ts';
 import { encodeJoinToken } from '../features/cluster/members/join-token.ts';
 import type { postWithPinnedCa } from '../features/cluster/members/pinned-request.ts';
 import type { MemberQueries } from '../background/member-queries.ts';
-import { promotionPollIntervalMs, rejoinRetryDelayMsMax } from '../features/cluster/regions/promotion/limits.ts';
+import { promotionPollIntervalMs } from '../features/cluster/regions/promotion/limits.ts';
 import { RegionPromoter } from '../features/cluster/regions/promotion/region-promoter.ts';
 import { deriveRejoinKeys } from '../features/cluster/members/auto-join/rejoin-keys.ts';
 import { logTaskFailure } from '../telemetry/log.ts';
 import { requestRejoinToken } from './bootstrap/auto-join.ts';
 import type { NodeContext } from './node-context.ts';
+
+/** Maximum delay between an excluded node's requests to join again. Each request is audited. */
+const rejoinRetryDelayMsMax = 30_000;
 
 interface PromotionDependencies extends Pick<NodeContext, 'config' | 'consensus' | 'log' | 'wallMs'> {
   readonly machine: Pick<NodeStateMachine, 'lastClusterTimeMs' | 'memberSealer'>;

@@ -1,6 +1,10 @@
 import type { StateDb } from '@lockstep/storage/state-db';
-import { stateFsyncIntervalMs } from '../limits.ts';
 import type { NodeContext } from './node-context.ts';
+
+/**
+ * Maximum interval between fsyncs of a changing state database. The Raft log is compacted only up to the synced state.
+ */
+const stateFsyncIntervalMs = 1_000;
 
 interface StateSyncDependencies extends Pick<NodeContext, 'consensus' | 'log'> {
   readonly state: StateDb;

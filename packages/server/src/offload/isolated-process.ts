@@ -1,14 +1,19 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { type IpcFailure, IpcProcess } from '@lockstep/net/ipc-process';
-import {
-  isolatedProcessHeapMebibytesMax,
-  isolatedProcessMebibytesMax,
-  isolatedProcessTimeoutMs,
-  workerTaskQueueMax,
-} from '../limits.ts';
+import { workerTaskQueueMax } from '../limits.ts';
 import { createClientDisconnectedError } from './client-disconnected.ts';
 import type { OffloadedFunctionCall, OffloadTask, IsolatedProcessResult } from './run-offloaded-function.ts';
+
+/** Maximum resident memory of the process that runs user-supplied programs. Node and the interpreter use about half. */
+const isolatedProcessMebibytesMax = 256;
+/**
+ * Maximum JavaScript heap of the process that runs user-supplied programs. It forces garbage collection before the
+ * process reaches its memory limit.
+ */
+const isolatedProcessHeapMebibytesMax = 96;
+/** Timeout for running a user-supplied program in the child process, including process startup. */
+const isolatedProcessTimeoutMs = 15_000;
 
 /**
  * Maximum memory that the child process may hold after a job. Above this, the process is replaced, so that the next job

@@ -1,16 +1,17 @@
 import { Worker } from 'node:worker_threads';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
-import {
-  workerTaskQueueMax,
-  workerThreadsMax,
-  slowWorkerTaskQueueMax,
-  unauthenticatedWorkerTaskQueueMax,
-} from '../limits.ts';
+import { workerTaskQueueMax, slowWorkerTaskQueueMax, unauthenticatedWorkerTaskQueueMax } from '../limits.ts';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 import { createClientDisconnectedError } from './client-disconnected.ts';
 import { IsolatedProcess } from './isolated-process.ts';
 import type { OffloadTask, OffloadResult } from './run-offloaded-function.ts';
+
+/**
+ * Maximum worker threads in each of the two pools: one for short tasks, and one for all others. Kept low to leave CPU
+ * time for consensus.
+ */
+export const workerThreadsMax = 2;
 
 /** An unauthenticated client's address, and a signal that aborts when it disconnects. */
 export interface UnauthenticatedClient {

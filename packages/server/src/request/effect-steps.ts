@@ -5,9 +5,19 @@ import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { getSiblingMounts } from '@lockstep/storage/mounts';
 import { buildEventFacts } from '../apply/event-facts.ts';
 import type { FactRecord } from '../apply/transaction.ts';
-import { leaseCancellationTimeoutMs, stepsPerExternalOperationMax } from '../limits.ts';
 import type { WriteProgress } from './progress.ts';
 import type { LogWriter } from './runtime-interfaces.ts';
+
+/**
+ * Maximum number of steps in an operation on an external system. Each step writes a log entry, and a password rotation
+ * needs three.
+ */
+const stepsPerExternalOperationMax = 8;
+/**
+ * Least time allowed for cancelling the lease of a credential that was never created, even after the request's
+ * deadline.
+ */
+const leaseCancellationTimeoutMs = 1_000;
 
 /**
  * Runs a multi-step operation on an external system. Commits each step's facts before starting the next step. A step

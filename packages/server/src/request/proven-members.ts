@@ -3,7 +3,9 @@
 import type { HostInvitation } from '@lockstep/reports/service-reports';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import type { Member } from '@lockstep/core/raft/types';
-import { invitationMembersMax } from '../limits.ts';
+
+/** Maximum addresses in an invitation, which a user copies. */
+const invitationMembersMax = 16;
 
 type MemberSource = Pick<ConsensusNode, 'status' | 'problems'>;
 

@@ -1,8 +1,14 @@
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { truncateText } from '@lockstep/contract/truncate-text';
 import { jobErrorLengthMax } from '../limits.ts';
-import { failingJobsListedMax, failingJobsMax, jobFailureRetentionMs, reportedJobAttemptsMin } from './limits.ts';
+import { reportedJobAttemptsMin } from './limits.ts';
 import { type Logger, toErrorLogFields } from './log.ts';
+
+/** Maximum failing jobs that a node remembers, and that its diagnostics list. */
+const failingJobsMax = 1_000;
+const failingJobsListedMax = 20;
+/** Time after which a job that has not run again is forgotten, because its subject or the leadership is gone. */
+const jobFailureRetentionMs = 15 * 60_000;
 
 type FailingJob = { readonly job: string; readonly attempts: number; readonly error: string };
 

@@ -1,11 +1,8 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { describe, expect, test } from 'vitest';
 import { logConsensusEvent, logPeerEvent } from './consensus-log.ts';
-import {
-  leaderlessChecksBeforeWarning,
-  startupLeaderlessChecksBeforeWarning,
-  recentLogCharactersMax,
-} from './limits.ts';
+import { leaderlessChecksBeforeWarning, startupLeaderlessChecksBeforeWarning } from './limits.ts';
+import { recentLogCharactersMax } from './log-tail.ts';
 import { createLogger, logTaskFailure } from './log.ts';
 import { readLogOverrides } from './log-config.ts';
 import type { LogFormat } from './log-format.ts';

@@ -1,8 +1,12 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { expect, test } from 'vitest';
-import { logMonitorKeepAliveMs, logMonitorQueueCharactersMax, logMonitorSlowClientTimeoutMs } from './limits.ts';
 import { createLogger } from './log.ts';
-import { LogMonitor } from './log-monitor.ts';
+import {
+  LogMonitor,
+  logMonitorQueueCharactersMax,
+  logMonitorKeepAliveMs,
+  logMonitorSlowClientTimeoutMs,
+} from './log-monitor.ts';
 
 function openMonitor(authorize: () => void = () => undefined) {
   const log = createLogger({ node: 'a', level: 'error', wallMs: () => 0, write: () => undefined });

@@ -1,8 +1,19 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { logMonitorKeepAliveMs, logMonitorQueueCharactersMax, logMonitorSlowClientTimeoutMs } from './limits.ts';
 import type { LogFields, RootLogger } from './log.ts';
 import { formatLogLine, type LogFormat } from './log-format.ts';
 import type { LogLevel } from './log-levels.ts';
+
+/**
+ * Maximum characters queued for a `sys/monitor` client that reads too slowly. Further lines are dropped and counted.
+ */
+export const logMonitorQueueCharactersMax: number = 256 * 1024;
+/**
+ * Idle time after which a `sys/monitor` client is sent an empty line. It is below the usual idle timeouts of load
+ * balancers.
+ */
+export const logMonitorKeepAliveMs = 30_000;
+/** Time after which a `sys/monitor` log stream is closed if its client has stopped reading. */
+export const logMonitorSlowClientTimeoutMs = 30_000;
 
 export interface LogMonitorOptions {
   readonly node: string;

@@ -1,5 +1,7 @@
-import { recentLogCharactersMax } from './limits.ts';
 import { isLevelEnabled, type LogLevel } from './log-levels.ts';
+
+/** Maximum characters of recent log lines that a node keeps in memory for support bundles: several thousand lines. */
+export const recentLogCharactersMax: number = 1024 * 1024;
 
 interface LogSubscriber {
   readonly level: LogLevel;

@@ -3,8 +3,10 @@ import { isUtf8 } from 'node:buffer';
 import { encodeUrlComponent } from '@lockstep/contract/url-parts';
 import { toValue } from 'liquidjs';
 import { quoteForShell } from './shell-syntax.ts';
-import { indentWidthMax } from './limits.ts';
 import { TemplateError } from './template-error.ts';
+
+/** Maximum argument of the filter `indent`, which multiplies the size of a text of empty lines. */
+const indentWidthMax = 32;
 
 /** The number of declared parameters, after the value, is the number of arguments that a template must give. */
 type Filter = (value: unknown, first: unknown, second: unknown) => unknown;

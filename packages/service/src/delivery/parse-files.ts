@@ -8,15 +8,15 @@ import {
   isValidFileName,
   keyTypes,
 } from './file-spec.ts';
-import {
-  filesPerWorkloadMax,
-  foldersPerWorkloadMax,
-  sourcesPerWorkloadMax,
-  untrustedCertificatesMax,
-} from './limits.ts';
+import { sourcesPerWorkloadMax, untrustedCertificatesMax } from './limits.ts';
 import { type AllowedWrites, parameterKeys, parseParameters } from './parse-parameters.ts';
 import { parseTemplateSetting } from './parse-template-setting.ts';
 import { ConfigError, type Setting } from './setting.ts';
+
+/** Maximum files of one workload, apart from the built-in ones. Each change rewrites all of them. */
+const filesPerWorkloadMax = 100;
+/** Maximum sources of one workload that are folders. Each needs a request for every secret below it. */
+const foldersPerWorkloadMax = 8;
 
 const certificateKeys = ['common_name', 'alt_names', 'ip_sans', 'uri_sans', 'ttl', 'key_type'];
 export const fileKeys: readonly string[] = [

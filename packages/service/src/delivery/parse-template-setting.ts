@@ -2,9 +2,11 @@ import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { readTextFile } from '@lockstep/client/text-file';
 import type { TemplateFormat } from './file-spec.ts';
-import { templateBytesMax } from './limits.ts';
 import { parseTemplate } from './parse-template.ts';
 import type { Setting } from './setting.ts';
+
+/** Maximum size of a template's file. Each delivery parses the template again. */
+const templateBytesMax = 128 * 1024;
 
 /**
  * Reads and checks a file's `template` or `template_file`. Returns undefined if it has neither.

@@ -14,8 +14,10 @@ import {
   Value,
 } from 'liquidjs';
 import { defaultArguments, filters } from './filters.ts';
-import { templateDepthMax } from './limits.ts';
 import { locateError, TemplateError } from './template-error.ts';
+
+/** Maximum nesting of blocks. The lookup of a variable searches every enclosing block. */
+const templateDepthMax = 16;
 
 /** None of these tags reads a file. */
 const tagNames: readonly string[] = ['if', 'unless', 'for', 'assign', 'capture', 'comment', 'raw'];

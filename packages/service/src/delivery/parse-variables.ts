@@ -1,7 +1,6 @@
 // Parses a service's variables. The server and the agent share this code, so both enforce the same rules.
-import { variableNameLengthMax } from '../limits.ts';
 import type { Mapping } from './file-spec.ts';
-import { requiredVariablesMax, sourcesPerWorkloadMax } from './limits.ts';
+import { sourcesPerWorkloadMax } from './limits.ts';
 import { listNamedSources } from './parse-files.ts';
 import { parseRelayVariable } from './parse-relay.ts';
 import { parseTemplateSetting } from './parse-template-setting.ts';
@@ -9,6 +8,11 @@ import { findReservation, type VariableAssignment } from './reserved-variables.t
 import type { Setting } from './setting.ts';
 import { variableNamePattern } from './shell-syntax.ts';
 import { listPaths, listSuppliers } from './variables.ts';
+
+/** Maximum entries of a service's `require`. Each is compared with every mapping. */
+const requiredVariablesMax = 256;
+/** Maximum length of a key of `env`. A prefix also names a file. */
+const variableNameLengthMax = 100;
 
 /** The settings of a variable that is not written as `PATH#FIELD`. */
 export const variableKeys: readonly string[] = ['value', 'from', 'sources', 'template', 'relay'];

@@ -5,8 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { createSnapshotArchive, extractSnapshotArchive } from './archive.ts';
-import { archiveEntryBytes } from './limits.ts';
+import { createSnapshotArchive, extractSnapshotArchive, archiveEntryBytes } from './archive.ts';
 
 async function* splitIntoChunks(data: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
   for (let offset = 0; offset < data.length; offset += size) yield data.subarray(offset, offset + size);

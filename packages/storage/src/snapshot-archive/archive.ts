@@ -1,13 +1,11 @@
 import { Readable } from 'node:stream';
 import { crc32, createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
-import {
-  archiveEntryBytes,
-  decompressionOverheadBytesMax,
-  decompressionRatioMax,
-  savedSnapshotChunkBytes,
-} from './limits.ts';
+import { decompressionOverheadBytesMax, decompressionRatioMax, savedSnapshotChunkBytes } from './limits.ts';
 import { padToBlock, tarBlockBytes, tarHeader } from '../tar.ts';
+
+/** Size at which a tar entry of an archive ends. A save buffers one entry. */
+export const archiveEntryBytes: number = 1024 * 1024;
 
 // Wraps a snapshot file in the archive format that Vault clients expect: a gzipped tar with a non-empty
 // SHA256SUMS.sealed. The gzip blocks are uncompressed (RFC 1951, section 3.2.4), because ciphertext does not compress.

@@ -2,13 +2,14 @@ import { createHash } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
-import { savedSnapshotChunkBytes, savedSnapshotHeaderBytesMax } from './limits.ts';
+import { savedSnapshotChunkBytes } from './limits.ts';
 import {
   buildChunkAssociatedData,
   SavedSnapshotParser,
   encodeSavedSnapshotHeader,
   sha256,
   encodeSavedSnapshotTotals,
+  savedSnapshotHeaderBytesMax,
 } from './saved-file.ts';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 

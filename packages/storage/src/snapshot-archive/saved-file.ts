@@ -5,7 +5,10 @@ import { WireError } from '@lockstep/contract/wire';
 import { type SavedSnapshot, savedSnapshotCodec } from '@lockstep/contract/log.generated';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
 import { formatSnapshotId } from '../snapshot-file.ts';
-import { savedSnapshotChunkBytes, savedSnapshotHeaderBytesMax } from './limits.ts';
+import { savedSnapshotChunkBytes } from './limits.ts';
+
+/** Maximum size of a snapshot file's header. It includes the keyring, which takes 180 KiB with 4,096 key versions. */
+export const savedSnapshotHeaderBytesMax: number = 512 * 1024;
 
 // Format of a saved snapshot file, in order:
 // - Header: "LKOS", format (u8), length (u32), and a SavedSnapshot (protos/lockstep/log/v1/saved.proto).

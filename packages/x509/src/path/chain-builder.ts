@@ -1,9 +1,12 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { intermediateCertificatesMax, pathValidationCostMax, pathValidationCostPerSignature } from '../limits.ts';
+import { pathValidationCostMax, pathValidationCostPerSignature } from '../limits.ts';
 import { isSignedBy } from '../parse-certificate.ts';
 import { getHostnamesFromCommonName, satisfiesNameConstraints } from './name-constraints.ts';
 import type { PathValidationCertificate } from './path-certificate.ts';
 import { satisfiesCertificatePolicies } from './policies.ts';
+
+/** Maximum number of presented intermediates considered during path building. */
+const intermediateCertificatesMax = 8;
 
 /** A certification path, from the leaf to the trust anchor. */
 export type Chain = readonly PathValidationCertificate[];

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { keysPerExpirySweepMax, leasesPerExpiryBatchMax, revokedTokensPerCleanupMax } from '@lockstep/server/limits';
+import { keysPerExpirySweepMax, leasesPerExpiryBatchMax } from '@lockstep/server/limits';
+import { revokedTokensPerCleanupMax } from '@lockstep/server/features/api/cleanup/sweep-token-dependents';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../../support/cluster/test-node.ts';
 import { shortWaitTimeoutMs, waitUntil } from '../../../support/wait.ts';

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { idempotencyTtlMs, keysPerExpirySweepMax } from '@lockstep/server/limits';
+import { keysPerExpirySweepMax } from '@lockstep/server/limits';
+import { idempotencyTtlMs } from '@lockstep/server/apply/idempotency';
 import { readPlaintextFromDisk } from '../../../support/plaintext-on-disk.fixture.ts';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../../support/cluster/test-node.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { bytesFromSubscriberBetweenPingsMax } from '@lockstep/server/listeners/limits';
+import { bytesFromSubscriberBetweenPingsMax } from '@lockstep/server/listeners/http/event-sockets';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../../support/cluster/test-node.ts';
 import { type ReceivedEvent, subscribeToEvents } from '../../../support/subscriber.fixture.ts';

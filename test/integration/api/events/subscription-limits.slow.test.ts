@@ -2,7 +2,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../../support/cluster/test-node.ts';
 import { waitUntil } from '../../../support/wait.ts';
-import { subscriptionsPerClientMax, subscriptionsPerTokenMax } from '@lockstep/server/features/api/events/limits';
+import {
+  subscriptionsPerTokenMax,
+  subscriptionsPerClientMax,
+} from '@lockstep/server/features/api/events/subscriptions';
 import { subscribeToEvents } from '../../../support/subscriber.fixture.ts';
 
 const password = 'a long password';

@@ -4,8 +4,9 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../../support/cluster/test-node.ts';
 import { subscribeToEvents } from '../../../support/subscriber.fixture.ts';
-import { webhookResponseBytesMax, webhooksMax } from '@lockstep/server/features/api/events/webhooks/limits';
-import { eventHistoryBytesMax } from '@lockstep/server/limits';
+import { webhooksMax } from '@lockstep/server/features/api/events/webhooks/write-webhook';
+import { webhookResponseBytesMax } from '@lockstep/server/features/api/events/webhooks/post-event';
+import { eventHistoryBytesMax } from '@lockstep/server/apply/event-history';
 import { webhookSigningKey, startWebhookReceiver } from './receiver.fixture.ts';
 
 const hooks = 'sys/events/webhooks';

@@ -7,7 +7,7 @@ import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { hostFacts } from '@lockstep/server/apply/facts.generated';
 import { ExpiryBackpressure, listLimitedGroups } from '@lockstep/server/features/api/cleanup/backpressure';
 import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/api/cleanup/sweep';
-import { ScheduledJobWorker } from '@lockstep/server/features/api/scheduler/scheduled-job-worker';
+import { ScheduledJobWorker, jobScanIntervalMs } from '@lockstep/server/features/api/scheduler/scheduled-job-worker';
 import { registerOverdueWorkGauges } from '@lockstep/server/features/api/usage/backlog-gauges';
 import { prepareClusterInitialization } from '@lockstep/server/node/routes/initialize-cluster';
 import { createLogger } from '@lockstep/server/telemetry/log';
@@ -25,7 +25,6 @@ import {
 import { createTemporaryFolder } from '../../../support/temporary-folder.ts';
 import { maintainClusterTime } from '@lockstep/server/features/cluster/time/maintain-time';
 import { waitTimeoutMs, waitUntil } from '../../../support/wait.ts';
-import { jobScanIntervalMs } from '@lockstep/server/limits';
 
 // The node's clock moves only when a test advances it, and the tests run the leader's background work themselves.
 const folder = createTemporaryFolder('lockstep-backpressure-');

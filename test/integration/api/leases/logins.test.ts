@@ -1,5 +1,5 @@
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
-import { tokenReviewLimits } from '@lockstep/auth/kubernetes/limits';
+import { tokenReviewLimits } from '@lockstep/auth/kubernetes/authenticate-account';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';

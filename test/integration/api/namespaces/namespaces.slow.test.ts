@@ -7,7 +7,10 @@ import { getNamespaceMounts, clusterMounts } from '@lockstep/storage/mounts';
 import { parseLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { namespaceSweepPrefix } from '@lockstep/engine-system/namespaces/keys';
-import { subscriptionsPerTenantMax, subscriptionsPerTokenMax } from '@lockstep/server/features/api/events/limits';
+import {
+  subscriptionsPerTokenMax,
+  subscriptionsPerTenantMax,
+} from '@lockstep/server/features/api/events/subscriptions';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../../support/cluster/test-node.ts';
 import { getAt } from '../../../support/get-at.ts';

@@ -7,7 +7,7 @@ import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.gene
 import { pkiFacts } from '@lockstep/engine-pki/facts.generated';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { encodeControlEntry } from '@lockstep/server/apply/control-entry';
-import { idempotencyTtlMs } from '@lockstep/server/limits';
+import { idempotencyTtlMs } from '@lockstep/server/apply/idempotency';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { sweepExpiredRecords } from '@lockstep/server/features/api/cleanup/sweep';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '@lockstep/server/apply/transaction';

@@ -9,8 +9,12 @@ import {
   issueCredentials,
   trySingleUseCredentials,
 } from './single-use.fixture.ts';
-import { recoveryCommandBytesMax } from '@lockstep/server/node/recovery/limits';
-import { type RecoveryResult, recoverNode, type RecoverOptions } from '@lockstep/server/node/recovery/recover-node';
+import {
+  type RecoveryResult,
+  recoverNode,
+  type RecoverOptions,
+  recoveryCommandBytesMax,
+} from '@lockstep/server/node/recovery/recover-node';
 import { TestCluster } from '../../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../../support/cluster/test-node.ts';
 import { waitUntil } from '../../../support/wait.ts';

@@ -7,7 +7,7 @@ import { afterEach, expect, test } from 'vitest';
 import { playRecording } from '../../../support/play-recording.fixture.ts';
 import type { RecordReplayNode } from '../../../support/recorded-node.fixture.ts';
 import { oldestRecording, readRecording } from '../../../support/recording.fixture.ts';
-import { concurrentSnapshotSavesMax } from '@lockstep/storage/snapshot-archive/limits';
+import { concurrentSnapshotSavesMax } from '@lockstep/server/features/cluster/snapshots/save-snapshot';
 import type { SnapshotSaver } from '@lockstep/server/features/cluster/snapshots/save-snapshot';
 import { createTestSnapshotSaver } from '../../../support/save-to-memory.fixture.ts';
 

@@ -2,13 +2,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, expect, test } from 'vitest';
 import type { NodeConfig } from '@lockstep/server/node/config/config';
 import { readConfig } from '@lockstep/server/node/config/read-config';
+import { defaultDiskFullThresholdBytes } from '@lockstep/server/disk/limits';
 import {
+  defaultLowDiskWarningBytes,
+  diskFullThresholdBytesMin,
   defaultBallastFileBytes,
   ballastFileBytesMax,
-  defaultDiskFullThresholdBytes,
-  diskFullThresholdBytesMin,
-  defaultLowDiskWarningBytes,
-} from '@lockstep/server/disk/limits';
+} from '@lockstep/server/node/config/config-schema';
 import { TestCluster } from '../../../support/cluster/test-cluster.ts';
 
 const cluster = await TestCluster.create();

@@ -1,7 +1,7 @@
 import { on } from 'node:events';
 import { ChannelCredentials, Client, Metadata, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { subscriptionsPerTokenMax } from '@lockstep/server/features/api/events/limits';
+import { subscriptionsPerTokenMax } from '@lockstep/server/features/api/events/subscriptions';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../../support/cluster/test-node.ts';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';

@@ -1,5 +1,5 @@
 import { generateKeyPairSync, sign } from 'node:crypto';
-import { loginFailuresLoggedPerMinuteMax } from '@lockstep/server/telemetry/limits';
+import { loginFailuresLoggedPerMinuteMax } from '@lockstep/server/request/audit/login-failures';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../../support/cluster/test-node.ts';

@@ -13,9 +13,8 @@ import { parseConfig, createConfigSectionSchema } from '@lockstep/server/config-
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../../support/cluster/test-node.ts';
 import { waitUntil } from '../../../support/wait.ts';
-import { queuedTracesMax } from '@lockstep/server/telemetry/tracing/limits';
 import { parseTraceParent } from '@lockstep/server/telemetry/tracing/trace-parent';
-import { TraceExporter, type TracesConfig } from '@lockstep/server/telemetry/tracing/traces';
+import { TraceExporter, type TracesConfig, queuedTracesMax } from '@lockstep/server/telemetry/tracing/traces';
 import { createTracesSchema } from '@lockstep/server/telemetry/tracing/traces-config';
 import { createLogger } from '@lockstep/server/telemetry/log';
 

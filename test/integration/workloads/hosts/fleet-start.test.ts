@@ -5,7 +5,7 @@ import type { Requester } from '@lockstep/agent/workload/options';
 import { type RequestAttemptResult, type RequestAttemptSender, RequestRetrier } from '@lockstep/client/attempts';
 import type { JsonObject } from '@lockstep/client/client';
 import { EndpointPool } from '@lockstep/client/endpoints/endpoint-pool';
-import { batchHeartbeatIntervalMs } from '@lockstep/server/listeners/limits';
+import { batchHeartbeatIntervalMs } from '@lockstep/server/listeners/http/http-batch';
 import { DeliveryQueue } from '@lockstep/server/request/overload/delivery-queue';
 import { expect, onTestFinished, test, vi } from 'vitest';
 

@@ -3,18 +3,21 @@ import { RefreshLoop, reportError } from '@lockstep/client/rotation/refresh-loop
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { lookUpLease, revokeLease } from '../../sources/lease.ts';
 import type { RelayContext } from '../context.ts';
-import {
-  accountCheckIntervalMsDefault,
-  drainLifetimeFraction,
-  drainSilenceMs,
-  replacementLifetimeFraction,
-} from '../limits.ts';
+import { accountCheckIntervalMsDefault, replacementLifetimeFraction } from '../limits.ts';
 import { Account } from './account.ts';
 import { isDenial } from './account-source.ts';
 import type { Credential } from './credential.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { RelayToken } from './relay-token.ts';
 import { RequestableLoop } from './requestable-loop.ts';
+
+/** Fraction of a replaced account's lifetime, at its end, in which the relay closes its idle connections. */
+const drainLifetimeFraction = 0.05;
+/**
+ * Time for which an idle connection must have been silent before the relay closes it. A pool tests a connection and
+ * then uses it at once, so a connection that has only just become idle is probably about to be used.
+ */
+const drainSilenceMs = 1_000;
 
 export interface LeasedAccountOptions {
   readonly credential: Credential;

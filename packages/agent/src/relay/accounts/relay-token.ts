@@ -6,8 +6,11 @@ import { openSession } from '../../login/session.ts';
 import { refuse } from '../../sources/read-secret.ts';
 import type { Requester } from '../../workload/options.ts';
 import type { RelayContext } from '../context.ts';
-import { roundingMsMax, tokenLifetimeSecondsMax } from '../limits.ts';
+import { roundingMsMax } from '../limits.ts';
 import { Lifetime } from './lifetime.ts';
+
+/** The increment with which a renewal finds a token's maximum lifetime. It is Vault's default maximum, 32 days. */
+const tokenLifetimeSecondsMax = 32 * 86_400;
 
 /**
  * A token whose end is known. A lease ends with its token, so a relay cannot use a session, which replaces its token

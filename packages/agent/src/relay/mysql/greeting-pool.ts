@@ -1,6 +1,9 @@
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
-import { greetedConnectionsMax, greetingReuseMs } from '../limits.ts';
+import { greetingReuseMs } from '../limits.ts';
 import { abandonConnection, type GreetedConnection } from './greeted-connection.ts';
+
+/** Maximum connections to MySQL that are open for unauthenticated clients. A server allows 151 in total by default. */
+const greetedConnectionsMax = 32;
 
 /**
  * Bounds what unauthenticated clients cause at the database. In MySQL's protocol the server speaks first, so the relay

@@ -1,9 +1,11 @@
 import type { Socket } from 'node:net';
 import { FieldReader } from '../field-reader.ts';
-import { loginMessagesMax } from '../limits.ts';
 import { ProtocolError } from '../socket-reads.ts';
 import { parseErrorResponse } from './error-response.ts';
 import { authenticationCodes, backend, encodeInt32, type Message, readMessage } from './messages.ts';
+
+/** Maximum messages from PostgreSQL during a login. A server sends about twenty. */
+const loginMessagesMax = 256;
 
 const sessionStartTypes: ReadonlySet<string> = new Set([
   backend.backendKeyData,

@@ -9,7 +9,6 @@ import {
   type IdentityFact,
 } from '../facts.generated.ts';
 import { entityStorageKey } from '../keys.ts';
-import { accessRequestRetentionMs } from '../limits.ts';
 import { readEntity } from '../read-identity.ts';
 import {
   accessRequestPrefix,
@@ -20,6 +19,9 @@ import {
   openAccessRequestPrefix,
   readAccessRequest,
 } from './records.ts';
+
+/** How long a finished access request stays listed. The audit log has the older ones. */
+const accessRequestRetentionMs = 30 * 86_400_000;
 
 const unreviewedCountKey = 'access-requests-unreviewed';
 

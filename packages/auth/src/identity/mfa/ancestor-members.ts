@@ -7,8 +7,10 @@ import type { ReadableState } from '@lockstep/contract/state';
 import type { Group } from '../facts.generated.ts';
 import { groupMembersPrefix } from '../keys.ts';
 import { readEntity, readGroup, resolveDescendantGroups } from '../read-identity.ts';
-import { enforcedMembersCheckedMax } from './limits.ts';
 import { readMfaConfig } from './records.ts';
+
+/** Maximum direct and inherited members that one write reads to find a member of an ancestor namespace. */
+const enforcedMembersCheckedMax = 1_000;
 
 /**
  * Reports whether a login enforcement lists one of the groups.

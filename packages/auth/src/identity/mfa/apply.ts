@@ -17,8 +17,13 @@ import {
   pendingLoginIdsStorageKey,
   pendingLoginStorageKey,
 } from './keys.ts';
-import { pendingLoginsPerEntityMax } from './limits.ts';
 import { readMfaConfig, readMfaSecrets, readPendingLogin, readPendingLoginIds } from './records.ts';
+
+/**
+ * Maximum pending logins per entity. A further login replaces the oldest. Apply depends on this value, so changing it
+ * needs a new fact version.
+ */
+export const pendingLoginsPerEntityMax = 16;
 
 type MfaFact = Extract<IdentityFact, { readonly type: `mfa${string}` | `pendingLogin${string}` }>;
 type SecretReference = Pick<MfaSecret, 'entityId' | 'methodId'>;

@@ -7,9 +7,14 @@ import { offerChoicesFrom } from '@lockstep/contract/form-hints';
 import type { IdentityFact, MfaEnforcement } from '../facts.generated.ts';
 import { readEntity, readGroup } from '../read-identity.ts';
 import { rejectAncestorMembers } from './ancestor-members.ts';
-import { mfaEnforcementsMax, mfaMethodsMax, mfaNameLengthMax, mfaTargetsMax } from './limits.ts';
+import { mfaMethodsMax, mfaNameLengthMax } from './limits.ts';
 import type { MfaEngineRuntime } from './mfa-runtime.ts';
 import { findMfaMethod, type NamespaceMfaConfig } from './namespaces.ts';
+
+/** Maximum login enforcements per namespace. Every login is matched against all of them. */
+const mfaEnforcementsMax = 256;
+/** Maximum accessors, types, groups and entities in all enforcements of a namespace. Use a group for more entities. */
+const mfaTargetsMax = 10_000;
 
 const route = createRouteFactory<IdentityFact>();
 const path = 'mfa/login-enforcement/:name';

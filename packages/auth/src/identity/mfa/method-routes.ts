@@ -6,10 +6,13 @@ import { generateUuid } from '@lockstep/contract/uuid';
 import { readBackFrom } from '@lockstep/contract/form-hints';
 import { barcodePixelsMax, totpNameLengthMax, totpSecretBytesMax } from '@lockstep/otp/limits';
 import type { IdentityFact, MfaMethod } from '../facts.generated.ts';
-import { defaultMfaAttemptsMax, mfaMethodsMax, mfaNameLengthMax } from './limits.ts';
+import { mfaMethodsMax, mfaNameLengthMax } from './limits.ts';
 import type { MfaEngineRuntime } from './mfa-runtime.ts';
 import { findMfaMethod, listMfaMethods, type MfaConfigChain, type NamespacedMfaMethod } from './namespaces.ts';
 import { totpAlgorithms, validateTotpParameters } from './totp-parameters.ts';
+
+/** Default number of consecutive wrong codes that starts a lockout, as in Vault. */
+const defaultMfaAttemptsMax = 5;
 
 const route = createRouteFactory<IdentityFact>();
 const idField = { method_id: textField({ description: 'ID of the method', default: '', max: mfaNameLengthMax }) };

@@ -3,7 +3,9 @@ import { fieldError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { MfaPasscodes } from '@lockstep/contract/login-mfa';
 import { Secret } from '@lockstep/contract/secret';
-import { mfaPasscodesPerRequestMax } from './limits.ts';
+
+/** Maximum passcodes in one request. */
+const mfaPasscodesPerRequestMax = 64;
 
 /** Name of the HTTP header and gRPC metadata key for a login in one request. */
 export const mfaHeader = 'x-vault-mfa';

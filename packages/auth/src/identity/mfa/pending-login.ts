@@ -5,7 +5,9 @@ import { generateUuid } from '@lockstep/contract/uuid';
 import type { IdentityFact, Pair, PendingLogin } from '../facts.generated.ts';
 import type { MfaConstraint } from './constraints.ts';
 import { pendingLoginPrefix } from './keys.ts';
-import { pendingLoginTtlMs } from './limits.ts';
+
+/** Time allowed between the two phases of a login, as in Vault. */
+export const pendingLoginTtlMs = 300_000;
 
 /** Vault's warning for the first phase of a login. */
 export const mfaRequiredWarning =

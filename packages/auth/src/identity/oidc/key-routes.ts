@@ -5,7 +5,6 @@ import { withRotationDelay } from '@lockstep/contract/scheduled-job';
 import { listAllNames } from '@lockstep/contract/scan-keys';
 import { roleNameField } from '../../roles/role-name.ts';
 import { oidcKeyPrefix, oidcSigningKeyStorageKey } from '../keys.ts';
-import { clientIdsPerSigningKeyMax, oidcKeysMax } from '../limits.ts';
 import type { IdentityFact, OidcKey } from '../facts.generated.ts';
 import { listClients } from '../provider/records.ts';
 import { requireUnreferenced } from '../provider/resource-routes.ts';
@@ -17,6 +16,11 @@ import {
   rotateKey,
   ensureCurrentAndNextKeyVersions,
 } from './signing-keys.ts';
+
+/** Maximum number of OIDC signing keys. Token verification reads all keys. */
+const oidcKeysMax = 1_000;
+/** Maximum allowed client IDs per signing key. */
+const clientIdsPerSigningKeyMax = 1_000;
 
 const route = createRouteFactory<IdentityFact>();
 export const signatureAlgorithms: readonly string[] = ['RS256', 'RS384', 'RS512', 'ES256', 'ES384', 'ES512', 'EdDSA'];

@@ -1,7 +1,11 @@
 import type { Reply } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
-import { jwksCacheSeconds } from '../limits.ts';
 import type { PublishedKeyVersion } from './signing-keys.ts';
+
+/**
+ * How long clients may cache the JWKS. Caching is safe because each signing key is published well before its first use.
+ */
+const jwksCacheSeconds = 30;
 
 /** Builds a plain JSON reply without Vault's response envelope. */
 export function buildRawJsonReply(body: JsonObject, headers: { readonly [name: string]: string } = {}): Reply {

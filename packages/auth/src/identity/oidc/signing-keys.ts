@@ -5,8 +5,10 @@ import { memoizeParser } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { TimerRule } from '@lockstep/contract/scheduled-job';
 import { oidcSigningKeyStorageKey, oidcKeyPrefix } from '../keys.ts';
-import { signingKeyVersionsMax } from '../limits.ts';
 import { type IdentityFact, type OidcKey, oidcKeyCodec, type OidcKeyVersion } from '../facts.generated.ts';
+
+/** Maximum published versions of an OIDC signing key. Automatic rotation keeps at most about ten versions published. */
+const signingKeyVersionsMax = 32;
 
 const worker = new URL('./generate-key.ts', import.meta.url);
 const daySeconds = 86_400;

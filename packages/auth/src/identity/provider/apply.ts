@@ -20,8 +20,12 @@ import {
   subjectIndexKey,
   subjectStorageKey,
 } from './keys.ts';
-import { codesPerEntityMax, grantsPerEntityMax } from './limits.ts';
 import { defaultProvider, findClient, isRedeemed, readGrant, readIndex } from './records.ts';
+
+/** Maximum unredeemed codes of one entity for one client. A further one replaces the oldest. */
+const codesPerEntityMax = 16;
+/** Maximum redeemed grants of one entity for one client. A further one replaces the least recently refreshed. */
+const grantsPerEntityMax = 64;
 
 type ProviderFact = Extract<
   IdentityFact,

@@ -18,17 +18,19 @@ import { nameLengthMax } from '../limits.ts';
 import { readOidcConfig } from '../oidc/config.ts';
 import { listRoles } from '../oidc/role-routes.ts';
 import { defaultKeyName, ensureCurrentAndNextKeyVersions, findSigningKey } from '../oidc/signing-keys.ts';
-import {
-  clientSecretLengthMin,
-  referencesPerResourceMax,
-  refreshTtlSecondsMax,
-  resourceNameLengthMax,
-} from './limits.ts';
+import { referencesPerResourceMax, resourceNameLengthMax } from './limits.ts';
 import { findAssignment, findClient, findClientById, listClients } from './records.ts';
 import { isValidRedirectUri } from './redirect-uri.ts';
 import { createNameField, createReadAndDeleteRoutes, normalizeList, requireStorable } from './resource-routes.ts';
 import { unknownTtl } from '@lockstep/contract/inventory';
 import { clientPrefix } from './keys.ts';
+
+/** Minimum length of a client secret that an operator chooses. No lockout limits guesses. */
+const clientSecretLengthMin = 32;
+/**
+ * Maximum `refresh_token_ttl`. A refresh does not consult the auth method, so every user must log in again eventually.
+ */
+const refreshTtlSecondsMax = 90 * 86_400;
 
 const route = createRouteFactory<IdentityFact>();
 const daySeconds = 86_400;

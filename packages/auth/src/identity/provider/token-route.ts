@@ -8,10 +8,13 @@ import { findSigningKey } from '../oidc/signing-keys.ts';
 import { allowClientOrigin } from './cors.ts';
 import { deriveTokens, findGrantOf, getFamily, hashCredential } from './grants.ts';
 import { endGrant, issueTokens, repeatTokens, type TokenIssuer } from './issue-tokens.ts';
-import { parameterLengthMax, refreshGraceMs } from './limits.ts';
+import { parameterLengthMax } from './limits.ts';
 import { createOAuthError, isOAuthError, type OAuthError, refuseTokenRequest } from './oauth-reply.ts';
 import { allowsClient, findClientById, findProvider, isRedeemed } from './records.ts';
 import { createNameField } from './resource-routes.ts';
+
+/** Time for which a client may repeat a refresh. It covers concurrent requests, and a retry after an election. */
+const refreshGraceMs = 10_000;
 
 const parameter = (description: string) => textField({ description, default: '', max: parameterLengthMax });
 

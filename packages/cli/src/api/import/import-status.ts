@@ -2,7 +2,6 @@ import { tryParseDuration } from '@lockstep/contract/duration';
 import type { MigrationContext } from '@lockstep/importer/migration';
 import { checkMigration } from '@lockstep/importer/status/check-migration';
 import { formatStatus } from '@lockstep/importer/status/format-status';
-import { quietPeriodDefault } from '@lockstep/importer/status/limits';
 import { getVerdict, type MigrationStatus } from '@lockstep/importer/status/migration-status';
 import type { Command } from 'commander';
 import { command } from '../../program/command.ts';
@@ -10,6 +9,9 @@ import { createLocalError, remoteErrorExitCode } from '../../program/failure.ts'
 import { formatJson } from '../../program/output.ts';
 import { type GlobalOptions, resolveOutputFormat } from '../../connection/settings.ts';
 import type { Terminal } from '../../program/terminal.ts';
+
+/** Default time without use of old tokens. It covers batch tokens, which the source cannot list. */
+const quietPeriodDefault = '1h';
 
 export interface ImportStatusOptions extends GlobalOptions {
   readonly quietPeriod: string;

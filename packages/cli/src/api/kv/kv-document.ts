@@ -3,8 +3,10 @@ import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField, isJsonObject } from '@lockstep/contract/json';
 import { parseStrictYaml, requireWordsAsWritten } from '../../config/cluster-file/strict-yaml.ts';
 import { createLocalError } from '../../program/failure.ts';
-import { secretYamlTokensMax } from '../../program/limits.ts';
 import type { Terminal } from '../../program/terminal.ts';
+
+/** Maximum tokens of a secret in YAML. The largest secret that a node accepts has about half as many. */
+const secretYamlTokensMax = 200_000;
 
 /** @throws {CliError} If the text is not a mapping with a field, or has a value that YAML would change. */
 export function parseYamlSecret(text: string, file: string): JsonObject {

@@ -12,9 +12,11 @@ import { sanitizeNodeConfig, extractRecentServerLogLines } from '../debug/local-
 import { checkCluster } from '../doctor/check-cluster.ts';
 import { diagnoseLocalFiles } from '../doctor/machine.ts';
 import { createLocalError, remoteErrorExitCode } from '../../program/failure.ts';
-import { logFileBytesMax } from '../../program/limits.ts';
 import { formatJson } from '../../program/output.ts';
 import { readFileOrStdin } from '../../program/text-input.ts';
+
+/** Maximum size of the log that `debug` searches. */
+const logFileBytesMax = 64 * 1024 * 1024;
 
 interface Options {
   readonly output?: string;

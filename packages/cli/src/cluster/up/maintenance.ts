@@ -6,16 +6,14 @@ import { type BackupSeries, formatBackupName, isInSeries } from '../snapshot/sto
 import { createDirectoryBackupStore } from '../snapshot/stores/directory-store.ts';
 import { abandonedUploadAgeMs } from '../snapshot/stores/limits.ts';
 import { listBackups, pruneBackups } from '../snapshot/stores/retention.ts';
-import {
-  maintenanceIntervalMs,
-  snapshotIntervalMs,
-  snapshotsMax,
-  tickIntervalMs,
-  tokenPeriodSeconds,
-} from './limits.ts';
+import { maintenanceIntervalMs, snapshotsMax, tokenPeriodSeconds } from './limits.ts';
 import { listAddresses, renewToken, saveContext, updateAddresses } from './node-context.ts';
 import { type NodeSession, withRootToken } from './node-session.ts';
 import type { RecentSnapshot } from './recent-snapshot.ts';
+
+/** Interval between looks at the members and the wall clock. Timers do not count the time of a suspend. */
+export const tickIntervalMs = 2_000;
+const snapshotIntervalMs = 86_400_000;
 
 /** Keeps the context current and saves the snapshots, until the process exits. */
 export async function maintainNode(session: NodeSession, recentSnapshot: RecentSnapshot): Promise<never> {

@@ -5,8 +5,9 @@ import type { SnapshotSource } from '@lockstep/server/node/snapshot-source';
 import { expect, onTestFinished, test } from 'vitest';
 import { formatBackupName } from '../snapshot/stores/backup-file-name.ts';
 import { createDirectoryBackupStore } from '../snapshot/stores/directory-store.ts';
-import { maintenanceIntervalMs, recentSnapshotBytesMax, recentSnapshotIntervalMs, tickIntervalMs } from './limits.ts';
-import { RecentSnapshot } from './recent-snapshot.ts';
+import { maintenanceIntervalMs } from './limits.ts';
+import { tickIntervalMs } from './maintenance.ts';
+import { RecentSnapshot, recentSnapshotIntervalMs, recentSnapshotBytesMax } from './recent-snapshot.ts';
 
 const clusterId = 'a'.repeat(32);
 

@@ -3,7 +3,12 @@ import type { SnapshotSource } from '@lockstep/server/node/snapshot-source';
 import { type BackupSeries, formatBackupName, isInSeries } from '../snapshot/stores/backup-file-name.ts';
 import type { BackupStore } from '../snapshot/stores/backup-store.ts';
 import { listBackups, pruneBackups } from '../snapshot/stores/retention.ts';
-import { maintenanceIntervalMs, recentSnapshotBytesMax, recentSnapshotIntervalMs } from './limits.ts';
+import { maintenanceIntervalMs } from './limits.ts';
+
+/** Shortest interval between recent snapshots. With a tick and the save itself, a change is saved within a minute. */
+export const recentSnapshotIntervalMs = 50_000;
+/** Largest recent snapshot. Its save takes a small part of the shutdown timeout, and it may be repeated all day. */
+export const recentSnapshotBytesMax = 16 * 2 ** 20;
 
 interface RecentSnapshotOptions {
   readonly store: BackupStore;

@@ -5,7 +5,7 @@ import { readCurrentContextName } from '../../connection/context/contexts.ts';
 import { CliError, createLocalError } from '../../program/failure.ts';
 import { createDirectoryBackupStore } from '../snapshot/stores/directory-store.ts';
 import type { Terminal } from '../../program/terminal.ts';
-import { slowStartMs, snapshotsMax, waitMsMax } from './limits.ts';
+import { snapshotsMax, waitMsMax } from './limits.ts';
 import { maintainNode, saveDailySnapshot, warnOnFailure } from './maintenance.ts';
 import { createNode, type OriginOptions, saveConfig, setUpCluster } from './new-node.ts';
 import {
@@ -24,6 +24,9 @@ import { RecentSnapshot } from './recent-snapshot.ts';
 import { adviseRestore } from './restore-advice.ts';
 import { listSealKeyFiles, type SealKeyFile } from './seal-keys.ts';
 import { getUnitName, installUnit, pauseUnit } from './user-unit.ts';
+
+/** Time after which the user learns why the node is not ready. An election takes a few seconds. */
+const slowStartMs = 10_000;
 
 export interface UpOptions extends AddressOptions, OriginOptions {
   readonly dir?: string;

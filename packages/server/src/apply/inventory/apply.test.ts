@@ -4,7 +4,7 @@ import { MemoryState } from '@lockstep/contract/memory-state';
 import * as fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { applyUsesFact } from './apply.ts';
-import { createGap, mergeGaps, readCoverage } from './coverage.ts';
+import { createGap, mergeGaps, readCoverage, gapsMax } from './coverage.ts';
 import {
   type CoverageReported,
   coverageReportedCodec,
@@ -16,7 +16,6 @@ import {
 } from './facts.generated.ts';
 import { readHostUses } from './host-uses.ts';
 import { usePrefix } from './keys.ts';
-import { gapsMax } from './limits.ts';
 
 const limits = { poolSizes: [2, 2, 2, 2, 2, 1, 10], shareUnits: 100, hostUnits: 4 };
 let state: MemoryState;

@@ -3,7 +3,9 @@ import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 import { emptyValue, type ReadableState } from '@lockstep/contract/state';
 import { type Coverage, coverageCodec, type CoverageReported, type Gap, gapListCodec } from './facts.generated.ts';
 import { coverageKey, tenantGapsKey } from './keys.ts';
-import { gapsMax } from './limits.ts';
+
+/** Maximum length of a list of gaps. Beyond it, the two closest gaps merge. Apply depends on it. */
+export const gapsMax = 64;
 
 type PointState = Pick<ReadableState, 'get' | 'rewoundMs'>;
 

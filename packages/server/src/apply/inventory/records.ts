@@ -12,7 +12,10 @@ import {
   type UseLimits,
 } from './facts.generated.ts';
 import { allTenants, callerKey, shareKey, useKey } from './keys.ts';
-import { bytesPerUnit, crowdedShareFraction, usePools } from './limits.ts';
+import { crowdedShareFraction, usePools } from './limits.ts';
+
+/** A use or caller costs one unit, plus one for each of this many bytes of names. Apply depends on it. */
+const bytesPerUnit = 256;
 
 export type PointState = Pick<ReadableState, 'get' | 'rewoundMs'>;
 

@@ -1,8 +1,10 @@
 import { Metadata, type StatusObject, status } from '@grpc/grpc-js';
 import { type ErrorCode, errorTable } from '@lockstep/contract/errors';
 import { bytes, embed, message, repeatedEmbed, text, uint } from '@lockstep/contract/wire';
-import { grpcStatusMessageBytesMax } from '../limits.ts';
 import type { ErrorReply } from '../../request/response-format.ts';
+
+/** Maximum size of a gRPC status message. Trailers must fit in the 16 KiB of headers that clients accept. */
+export const grpcStatusMessageBytesMax: number = 1 * 1024;
 
 // The fields that we use from google/rpc/status.proto and google/rpc/error_details.proto.
 const any = message({ type_url: text(1), value: bytes(2) });

@@ -2,10 +2,9 @@ import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2';
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
-import { grpcSessionMegabytesMax, grpcStreamsMax } from '../limits.ts';
 import type { Listener } from '../listener.ts';
 import { testCertificate } from '../test-certificate.fixture.ts';
-import { startGrpcListener, buildGrpcServerOptions } from './grpc-server.ts';
+import { startGrpcListener, buildGrpcServerOptions, grpcStreamsMax, grpcSessionMegabytesMax } from './grpc-server.ts';
 import { loadProtos, getServiceDefinition } from './protos.ts';
 import { rpcTable } from './rpc-table.ts';
 

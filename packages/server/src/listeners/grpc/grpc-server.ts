@@ -20,11 +20,6 @@ import {
   requestBodyBytesMax,
   listenerShutdownGraceMs,
   connectionsMax,
-  grpcConnectionIdleMs,
-  grpcKeepaliveMs,
-  grpcKeepaliveTimeoutMs,
-  grpcSessionMegabytesMax,
-  grpcStreamsMax,
   unauthenticatedConnectionsMax,
 } from '../limits.ts';
 import { rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
@@ -49,6 +44,19 @@ import { addReflectionService } from './reflection.ts';
 import { type RpcRoute, rpcTable } from './rpc-table.ts';
 import { createTypedRequestParser } from './typed-request.ts';
 import { withStrictDecoding } from './strict-message.ts';
+
+/**
+ * Maximum concurrent calls per gRPC connection, since each may buffer a whole body. Clients can open more connections.
+ */
+export const grpcStreamsMax = 128;
+/** Maximum memory for an HTTP/2 session's headers and frames. This is Node's default, which grpc-js would disable. */
+export const grpcSessionMegabytesMax = 10;
+/** Interval between keepalive pings on an idle gRPC connection. */
+export const grpcKeepaliveMs = 60_000;
+/** Time to wait for a keepalive acknowledgement before closing the connection. */
+const grpcKeepaliveTimeoutMs = 20_000;
+/** Time after which a gRPC connection without calls is closed. */
+const grpcConnectionIdleMs = 10 * 60_000;
 
 export interface GrpcListenerOptions extends ListenerOptions {
   /** Returns the status that the health service reports. */

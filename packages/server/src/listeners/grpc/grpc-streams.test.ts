@@ -2,7 +2,7 @@ import { ChannelCredentials, Client, Metadata, type ServiceError, status } from 
 import { LockstepError } from '@lockstep/contract/errors';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
-import { grpcStreamChunkBytes } from '../limits.ts';
+import { grpcStreamChunkBytes } from './grpc-streams.ts';
 import type { Listener } from '../listener.ts';
 import { startGrpcListener } from './grpc-server.ts';
 import { loadProtos, getServiceDefinition } from './protos.ts';

@@ -13,7 +13,13 @@ import {
   type RouteRequest,
 } from './grpc-request.ts';
 import { UndecodableMessage } from './strict-message.ts';
-import { grpcStreamChunkBytes, socketIdleTimeoutMs } from '../limits.ts';
+import { socketIdleTimeoutMs } from '../limits.ts';
+
+/**
+ * Payload size of a streamed message: below the clients' default limit of 4 MiB, and large enough to amortize the
+ * overhead.
+ */
+export const grpcStreamChunkBytes: number = 256 * 1024;
 
 /** The listener callbacks that streaming calls use. */
 export interface GrpcStreamCallbacks {

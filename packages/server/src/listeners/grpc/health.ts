@@ -6,9 +6,13 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
-import { healthWatchesMax, healthWatchIntervalMs } from '../limits.ts';
 import { getThreadShare, type PortSharing } from '../port-sharing.ts';
 import type { GrpcClientOriginResolver, GrpcMessage } from './grpc-request.ts';
+
+/** Maximum concurrent health watches. Each load balancer holds one. */
+export const healthWatchesMax = 256;
+/** Interval between status checks for health watches. */
+const healthWatchIntervalMs = 500;
 
 type Status = 'SERVING' | 'NOT_SERVING' | 'SERVICE_UNKNOWN';
 type Watch = ServerWritableStream<GrpcMessage, GrpcMessage>;

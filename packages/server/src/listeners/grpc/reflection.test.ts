@@ -6,11 +6,11 @@ import { ReflectionV1Implementation } from '@grpc/reflection/build/src/implement
 import { message, repeatedBytes, text } from '@lockstep/contract/wire';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import {
-  reflectionRequestBytesMax,
-  reflectionRequestsPerSecondMax,
-  reflectionRequestsPerStreamMax,
   reflectionStreamsPerNetworkMax,
-} from '../limits.ts';
+  reflectionRequestsPerStreamMax,
+  reflectionRequestsPerSecondMax,
+  reflectionRequestBytesMax,
+} from './reflection.ts';
 import type { Listener } from '../listener.ts';
 import { startGrpcListener } from './grpc-server.ts';
 import { readDescriptorSet } from './descriptor-set.ts';

@@ -1,12 +1,5 @@
 import { type Server, type ServerDuplexStream, status } from '@grpc/grpc-js';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
-import {
-  reflectionRequestBytesMax,
-  reflectionRequestsPerSecondMax,
-  reflectionRequestsPerStreamMax,
-  reflectionStreamsMax,
-  reflectionStreamsPerNetworkMax,
-} from '../limits.ts';
 import { getThreadShare, type PortSharing } from '../port-sharing.ts';
 import type { GrpcClientOriginResolver } from './grpc-request.ts';
 import {
@@ -15,6 +8,17 @@ import {
   type ReflectionResponder,
   reflectionRequest,
 } from './reflection-response.ts';
+
+/** Maximum open reflection streams. A stream whose client does not read holds one response of up to about 70 KiB. */
+const reflectionStreamsMax = 64;
+/** Maximum open reflection streams per client subnet, so that one client cannot take them all. */
+export const reflectionStreamsPerNetworkMax = 16;
+/** Maximum requests per reflection stream. Describing the whole API takes about one per file. */
+export const reflectionRequestsPerStreamMax = 128;
+/** Maximum reflection requests per second from all clients, which bounds the responses to about 17 MiB per second. */
+export const reflectionRequestsPerSecondMax = 256;
+/** Maximum size of a reflection request, which holds one name and is repeated in the response. */
+export const reflectionRequestBytesMax: number = 1 * 1024;
 
 type Call = ServerDuplexStream<ReflectionRequest, Uint8Array>;
 

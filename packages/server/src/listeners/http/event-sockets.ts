@@ -5,15 +5,20 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type ClusterEpoch, epochHeader, formatEpochHeader } from '../epoch-header.ts';
 import { toCloudEvent } from '../../features/api/events/published-event.ts';
 import type { ApiResponse } from '../../request/api-request.ts';
-import {
-  webSocketCloseReasonBytesMax,
-  eventBufferBytesMax,
-  subscriberPingIntervalMs,
-  slowSubscriberTimeoutMs,
-  bytesFromSubscriberBetweenPingsMax,
-  subscriberMessageBytesMax,
-} from '../limits.ts';
+import { subscriberPingIntervalMs, slowSubscriberTimeoutMs } from '../limits.ts';
 import { hasBody } from './http-body.ts';
+
+/** Maximum WebSocket message size from an event subscriber, which only needs to respond to pings. */
+const subscriberMessageBytesMax = 1_024;
+/** Maximum bytes of events buffered for one client. Further events are read from the state as the client catches up. */
+const eventBufferBytesMax = 64 * 1024;
+/**
+ * Maximum bytes that an event subscriber may send between two server pings. The limit is needed because rate limit
+ * quotas do not cover WebSocket frames.
+ */
+export const bytesFromSubscriberBetweenPingsMax: number = 16 * 1024;
+/** Maximum size of a WebSocket close reason: 125 bytes minus the status code (RFC 6455, section 5.5). */
+const webSocketCloseReasonBytesMax = 123;
 
 type EventsReply = Extract<ApiResponse, { kind: 'events' }>;
 

@@ -4,7 +4,8 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ApiRequest, ApiResponse, RejectedRequest } from '../../request/api-request.ts';
-import { batchBytesMax, batchHeartbeatIntervalMs, batchItemsMax } from '../limits.ts';
+import { batchBytesMax, batchItemsMax } from '../limits.ts';
+import { batchHeartbeatIntervalMs } from './http-batch.ts';
 import { type HttpListenerOptions, startHttpListener } from './http-server.ts';
 
 interface Line {

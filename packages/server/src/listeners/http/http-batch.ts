@@ -15,7 +15,6 @@ import {
 } from '../batch.ts';
 import { epochHeader, formatEpochHeader } from '../epoch-header.ts';
 import { parseJsonObject } from '../json-body.ts';
-import { batchHeartbeatIntervalMs } from '../limits.ts';
 import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
 import { buildReply, type HttpReply, jsonContentType, toHttpReply } from './http-reply.ts';
 import {
@@ -26,6 +25,9 @@ import {
   type RequestHead,
 } from './http-request.ts';
 import type { VaultIndexHeaderInputs } from './state-index.ts';
+
+/** Interval between the heartbeats of a batch. A client waits for three intervals. */
+export const batchHeartbeatIntervalMs = 2_000;
 
 export const batchPath = 'sys/batch';
 

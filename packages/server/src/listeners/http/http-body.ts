@@ -1,8 +1,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { LockstepError } from '@lockstep/contract/errors';
-import { bodyDrainBytesMax } from '../limits.ts';
 import { RequestBodyChunkCounter } from '../chunk-counter.ts';
 import type { MemoryReservation } from '../connection-tracker.ts';
+
+/**
+ * Maximum bytes discarded from a rejected body so that the client can read the error. Beyond it, the connection is
+ * closed.
+ */
+const bodyDrainBytesMax = 16 * 1024 * 1024;
 
 const emptyBuffer = Buffer.alloc(0);
 

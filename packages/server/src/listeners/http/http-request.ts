@@ -11,7 +11,6 @@ import {
   clientRequestedTimeoutMsMax,
   headerValueBytesMax,
   idempotencyKeyBytesMax,
-  requestTargetBytesMax,
   clientIntermediateCertificatesMax,
 } from '../limits.ts';
 import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
@@ -20,6 +19,9 @@ import { decodeRequestPath, parseRequestPath } from '../request-path.ts';
 import { parseConsoleSession } from './console-session.ts';
 import { getRequestMethod, getNetworkSocket } from '@lockstep/net/list-verb';
 import { requestPathBytesMax } from '../../limits.ts';
+
+/** Maximum size of the request target (path and query), as in most servers and proxies. */
+export const requestTargetBytesMax: number = 8 * 1024;
 
 /** Client certificate chains, cached by socket. Reading a long chain is as slow as the TLS handshake. */
 const chains = new WeakMap<Socket, readonly Uint8Array[]>();

@@ -1,7 +1,8 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
-import { headerBytesMax, requestTargetBytesMax, tokenBytesMax } from '../limits.ts';
+import { headerBytesMax, tokenBytesMax } from '../limits.ts';
+import { requestTargetBytesMax } from './http-request.ts';
 import type { Listener } from '../listener.ts';
 import { startHttpListener } from './http-server.ts';
 

@@ -2,7 +2,11 @@
 import { isIP, type Socket } from 'node:net';
 import { parseIp } from '@lockstep/net/ip-address';
 import { formatIpAddress } from '@lockstep/x509/general-names';
-import { proxyHeaderBytesMax, proxyHeaderTimeoutMs } from '../limits.ts';
+
+/** Timeout for the first bytes of a connection that may start with a PROXY header. Vault uses the same value. */
+const proxyHeaderTimeoutMs = 10_000;
+/** Maximum size of a PROXY header. The extensions that load balancers add take a few hundred bytes. */
+const proxyHeaderBytesMax = 4 * 1024;
 
 /** A listener's `proxy_protocol_*` settings. */
 export interface ProxyProtocolConfig {

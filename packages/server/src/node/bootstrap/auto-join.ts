@@ -7,7 +7,6 @@ import type { Logger } from '../../telemetry/log.ts';
 import { createBootstrapIdentity, generateClusterId } from './bootstrap-cluster.ts';
 import { loadOrCreatePendingIdentity, joinCluster } from './join-cluster.ts';
 import type { JoinToken } from '../../features/cluster/members/join-token.ts';
-import { autoJoinPollIntervalMs } from '../../features/cluster/members/limits.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
 import { pause } from '../../features/cluster/members/pause.ts';
 import { postWithPinnedCa } from '../../features/cluster/members/pinned-request.ts';
@@ -18,6 +17,9 @@ import {
   openAutoJoinResponse,
   sealAutoJoinRequest,
 } from '../../features/cluster/members/auto-join/protocol.ts';
+
+/** Interval at which an auto-joining node polls the other configured nodes. */
+const autoJoinPollIntervalMs = 500;
 
 interface AutoJoinOptions {
   readonly config: DynamicMembershipConfig;

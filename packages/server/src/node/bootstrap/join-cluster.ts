@@ -15,11 +15,14 @@ import {
   computeJoinProof,
   type JoinToken,
 } from '../../features/cluster/members/join-token.ts';
-import { joinRetryDelayMsMax, joinRetryDelayMsMin } from '../../features/cluster/members/limits.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
 import { pause } from '../../features/cluster/members/pause.ts';
 import { type JoinHttpResponse, postWithPinnedCa } from '../../features/cluster/members/pinned-request.ts';
 import { generateNodeId } from '../../features/cluster/members/node-id.ts';
+
+/** Initial and maximum delay of the exponential backoff between join attempts. */
+const joinRetryDelayMsMin = 200;
+const joinRetryDelayMsMax = 5_000;
 
 /**
  * Joins a cluster with a join token. Generates the node key, tries each member until one admits this node, and durably

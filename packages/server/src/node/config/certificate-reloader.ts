@@ -1,10 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { loadCertificates, loadKeyPair } from '@lockstep/client/tls-files';
-import { certificateFilePollIntervalMs } from '../../listeners/limits.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import type { ListenerCertificateStatus } from '../../telemetry/metrics/certificate-gauges.ts';
 import type { DynamicMembershipConfig, ListenerTls } from './config.ts';
 import { findCertificateProblem, findValidityProblem, getValidityPeriod } from './listener-certificate.ts';
+
+/** Interval between reads of a listener's certificate files. */
+const certificateFilePollIntervalMs = 2_000;
 
 interface CertificateReloaderOptions {
   readonly transport: 'http' | 'grpc';

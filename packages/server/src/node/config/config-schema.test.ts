@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { z } from 'zod';
 import { readStartConfig } from './read-config.ts';
-import { autoJoinNodesMax } from '../../features/cluster/members/limits.ts';
+import { autoJoinNodesMax } from '../../features/cluster/members/auto-join/read-config.ts';
 import { readTestConfig } from './config.fixture.ts';
 import { createDynamicMembershipSchema, createStaticMembershipSchema } from './config-schema.ts';
 

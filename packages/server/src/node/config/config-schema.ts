@@ -6,20 +6,14 @@ import {
   createAuditApiRestrictionsSchema,
   createAuditDevicesSchema,
 } from '../../features/cluster/audit/audit-config.ts';
-import {
-  defaultBallastFileBytes,
-  ballastFileBytesMax,
-  defaultDiskFullThresholdBytes,
-  diskFullThresholdBytesMin,
-  defaultLowDiskWarningBytes,
-} from '../../disk/limits.ts';
+import { defaultDiskFullThresholdBytes } from '../../disk/limits.ts';
 import { createAutoJoinSchema } from '../../features/cluster/members/auto-join/read-config.ts';
 import {
   type ConfigParseOptions,
   type EnvironmentVariables,
   createSealsSchema,
 } from '../../features/cluster/seals/seal-config.ts';
-import { nodeCertificateNamesMax, defaultWorkersMax, requestWorkersMax } from '../../limits.ts';
+import { defaultWorkersMax } from '../../limits.ts';
 import { createTracesSchema } from '../../telemetry/tracing/traces-config.ts';
 import type { CaConfigMap, DynamicMembershipConfig, MemberConfig, NodeConfig } from './config.ts';
 import {
@@ -47,6 +41,27 @@ import type { DiskConfig } from '../../disk/node-disk.ts';
 import { logFormatSchema, logLevelSchema } from '../../telemetry/log-config.ts';
 import { pkcs11Keys, toPkcs11Config } from './pkcs11-config.ts';
 import { raftConfigSchema } from './raft-config.ts';
+
+/** Default free disk space below which a node warns. Leaves a day or two to react on a busy cluster. */
+export const defaultLowDiskWarningBytes: number = 1024 * 1024 * 1024;
+/**
+ * Lowest allowed value of the disk-full threshold, the free space below which client writes are rejected. The node's
+ * own writes stop at a quarter of the threshold, which leaves the databases room for compaction.
+ */
+export const diskFullThresholdBytesMin: number = 64 * 1024 * 1024;
+/**
+ * Default size of the ballast file, which reserves disk space.
+ * Deleting it frees enough for the databases to open and process deletes.
+ */
+export const defaultBallastFileBytes: number = 64 * 1024 * 1024;
+/** Maximum configurable size of the ballast file. */
+export const ballastFileBytesMax: number = 64 * 1024 * 1024 * 1024;
+/** Maximum number of configured names in a node's certificate, which is sent in every TLS handshake. */
+const nodeCertificateNamesMax = 64;
+/**
+ * Maximum number of request workers. With more, a worker's share of some connection limits would be too small to use.
+ */
+const requestWorkersMax = 16;
 
 /** Environment variables for running in a pod: the Kubernetes API server's address and the token directory. */
 const podVariables: readonly string[] = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_SERVICE_PORT', 'LOCKSTEP_POD_FILES'];

@@ -1,7 +1,15 @@
 import { defaultRaftTimings, deriveRaftTimings, type RaftTimings } from '@lockstep/core/clocks/timings';
 import { z } from 'zod';
 import { createConfigSectionSchema, rejectConfigValue, withConfigErrorsAsZodIssues } from '../../config-reader.ts';
-import { electionTimeoutMsMax, electionTimeoutMsMin, heartbeatsPerElectionTimeoutMin } from '../../limits.ts';
+
+/** Shortest configurable election timeout. With less, a garbage collection or one slow fsync causes an election. */
+const electionTimeoutMsMin = 500;
+/** Longest configurable election timeout. An election takes up to twice as long, and must fit a request's deadline. */
+const electionTimeoutMsMax = 10_000;
+/**
+ * Minimum number of heartbeat intervals in an election timeout, so that a lost heartbeat causes no election (etcd: 5).
+ */
+const heartbeatsPerElectionTimeoutMin = 5;
 
 const { tickMs, electionTicks, heartbeatTicks } = defaultRaftTimings;
 const defaultElectionTimeoutMs = electionTicks * tickMs;

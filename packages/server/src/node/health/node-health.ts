@@ -6,10 +6,15 @@ import { leaderTransferRetryMs } from '@lockstep/core/limits';
 import { hasAbility, type NodeProblem } from '@lockstep/core/members/node-problems';
 import { problemBits } from '@lockstep/core/peers/node-report';
 import { isExcludedFromCluster } from '../../features/cluster/members/excluded-node.ts';
-import { healthProbeIntervalMs, outOfContactElectionTimeouts } from '../../limits.ts';
+import { healthProbeIntervalMs } from '../../limits.ts';
 import { probePipeline } from '../../request/probe-pipeline.ts';
 import type { HealthCondition } from './health-status.ts';
 import { canServeReads, type NodeContext } from '../node-context.ts';
+
+/**
+ * Election timeouts without a linearizable read after which a node ends its client connections. Covers a split vote.
+ */
+const outOfContactElectionTimeouts = 5;
 
 /** Starts to find the node's problems with serving, and to report them to its peers, its log and its metrics. */
 export function startHealthReporting(node: NodeContext): Disposable {

@@ -1,6 +1,9 @@
 import type { AuditProgress } from '@lockstep/audit/audit-broker';
 import { deviceWriteDeadlineMs } from '@lockstep/audit/limits';
-import { consecutiveHealthProbesMin, healthProbeIntervalMs } from '../../limits.ts';
+import { healthProbeIntervalMs } from '../../limits.ts';
+
+/** Consecutive probes that must fail before a node reports a problem, or pass before it reports its recovery. */
+const consecutiveHealthProbesMin = 3;
 
 type PipelineProblem = 'audit-failing' | 'requests-failing';
 

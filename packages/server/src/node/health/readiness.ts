@@ -1,11 +1,19 @@
-import {
-  readinessCheckIntervalMs,
-  readinessGraceMs,
-  healthCheckWaitForReadyMs,
-  requestDeadlineMs,
-} from '../../limits.ts';
+import { requestDeadlineMs } from '../../limits.ts';
 import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import type { SealController } from '../../apply/seal-controller.ts';
+
+/** Interval between the linearizable reads that confirm a node's readiness. */
+const readinessCheckIntervalMs = 500;
+/**
+ * How long a node stays ready after its last successful linearizable read. Long enough to cover an election, during
+ * which requests wait instead of failing.
+ */
+const readinessGraceMs = 3_000;
+/**
+ * Maximum time that `sys/health` waits for the node to become ready. It is below Kubernetes' default probe timeout of 1
+ * s.
+ */
+const healthCheckWaitForReadyMs = 500;
 
 /**
  * Tracks whether this node has a leader and has caught up, by completing a linearizable read at a fixed interval.

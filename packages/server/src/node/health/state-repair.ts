@@ -13,11 +13,14 @@ import { beginRebuild, finishRebuild, isRebuildUnfinished } from '@lockstep/stor
 import { decodeControlEntry } from '../../apply/control-entry.ts';
 import type { DataDirectory } from '../../disk/data-directory.ts';
 import { formatMebibytes } from '../../disk/disk-errors.ts';
-import { rebuildPollIntervalMs, rebuildRestartsMax } from '../../disk/limits.ts';
+import { rebuildPollIntervalMs } from '../../disk/limits.ts';
 import { RestoreFileStore } from '../../features/cluster/snapshots/restore/restore-file-store.ts';
 import { type Logger, logTaskFailure } from '../../telemetry/log.ts';
 import type { NodeConfig } from '../config/config.ts';
 import { hasPeers } from '../open-consensus.ts';
+
+/** Restarts of a process for a rebuild of the state. A disk that corrupts the state more often needs an operator. */
+const rebuildRestartsMax = 3;
 
 export interface StateRepairOptions {
   readonly config: NodeConfig;

@@ -4,7 +4,11 @@ import { connectSocket } from '@lockstep/contract/outbound-network';
 import type { Member } from '@lockstep/core/raft/types';
 import { sendRequest } from '@lockstep/net/http-client';
 import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
-import { memberProbeResponseBytesMax, memberProbeTimeoutMs } from './limits.ts';
+
+/** Timeout of a probe of one member. A node without a leader delays its health check for less than half of this. */
+const memberProbeTimeoutMs = 5_000;
+/** Maximum size of a member's response to a probe. A health response has about 500 bytes. */
+const memberProbeResponseBytesMax = 16_384;
 
 /**
  * What answers at a member's API address.

@@ -5,8 +5,11 @@ import { iterateLogEntriesAfter } from '@lockstep/core/log/log-recovery';
 import type { StoredLog } from '@lockstep/core/log/log-store';
 import type { Entry } from '@lockstep/core/raft/types';
 import { DataDirectory } from '../../disk/data-directory.ts';
-import { failbackBatchBytes, failbackEntriesPerRequestMax } from '../../features/cluster/regions/failback/limits.ts';
+import { failbackEntriesPerRequestMax } from '../../features/cluster/regions/failback/limits.ts';
 import { requireOwner } from './recover-node.ts';
+
+/** A client ends a request after the entry that reaches this size. */
+const failbackBatchBytes = 256 * 1024;
 
 /** A forced recovery, as `sys/cluster/members` reports it. */
 export interface ReportedRecovery {

@@ -18,9 +18,15 @@ import { RestoreFileStore } from '../../features/cluster/snapshots/restore/resto
 import { CorruptionMarker } from '@lockstep/storage/corruption-marker';
 import { inspectCurrentDatabase } from '@lockstep/storage/state-directory';
 import { version } from '../../version.ts';
-import { epochIdBytes, recoveryCommandBytesMax } from './limits.ts';
 import { planRecovery, type RecoveryPlan } from './plan-recovery.ts';
 import { probeMembers } from './probe-members.ts';
+
+/**
+ * Maximum size of the recovery command line recorded in the log. Fits two paths and the names of nine surviving nodes.
+ */
+export const recoveryCommandBytesMax = 2048;
+/** Size of an epoch's random ID. It has to differ only among the recoveries of one cluster. */
+const epochIdBytes = 8;
 
 export type RecoveryConfigFileOrDirectory =
   /** Selects the node by its configuration file. */

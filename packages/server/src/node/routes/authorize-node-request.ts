@@ -6,7 +6,6 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import type { RouteMatch } from '@lockstep/contract/route-table';
 import { getRequestDeadline } from '../../apply/wait.ts';
 import { breakGlassFields, consumeBreakGlassProof } from '../../features/cluster/seals/break-glass.ts';
-import { generateRootRequestsPerMinute } from '../../limits.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { findValidToken } from '../../request/authorize/authenticate.ts';
 import { authorizeCaller } from '../../request/authorize/authorize-caller.ts';
@@ -15,6 +14,12 @@ import { type NodeRouteDescription, needsSudo } from '../../request/node-route.t
 import { getTurnKey, type MaybeScopedRequest, rootScope } from '../../request/scope.ts';
 import { consumeTokenUse, consumeTokenUseOnFailure } from '../../request/credentials/token-uses.ts';
 import { type NodeContext, requireInitialized } from '../node-context.ts';
+
+/**
+ * Maximum unauthenticated generate-root requests per address and minute. Each is audited, so a flood could fill the
+ * disk.
+ */
+export const generateRootRequestsPerMinute = 100;
 
 type Match = RouteMatch<NodeRouteDescription>;
 

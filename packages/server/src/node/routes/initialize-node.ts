@@ -10,11 +10,14 @@ import {
   buildInitReply,
 } from './initialize-cluster.ts';
 import type { RootTokenSettings } from '@lockstep/auth/token/create-root-token';
-import { clusterInitRetryMs, requestDeadlineMs } from '../../limits.ts';
+import { requestDeadlineMs } from '../../limits.ts';
 import { pause } from '../../features/cluster/members/pause.ts';
 import type { NodeContext } from '../node-context.ts';
 import { createBootstrapCaReader } from '../open-members.ts';
 import { commitControlEntry } from '../../features/cluster/seals/commit-control.ts';
+
+/** Delay between attempts to initialize a new cluster while the bootstrap node waits to be elected. */
+const clusterInitRetryMs = 250;
 
 /**
  * Initializes the cluster with the given root token and no key shares, unless it is already initialized. Retries while

@@ -4,15 +4,20 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, textField } from '@lockstep/contract/fields';
 import { SubscriptionAuthorizer } from '../../features/api/events/subscription-authorizer.ts';
 import { createNodeRouteFactory, type NodeRoute, type NodeCall, type NodeReply } from '../../request/node-route.ts';
-import {
-  logMonitorTokenRecheckIntervalMs,
-  logMonitorsMax,
-  logMonitorQuorumLossTimeoutMs,
-} from '../../telemetry/limits.ts';
 import { logFormats, parseLogFormat } from '../../telemetry/log-format.ts';
 import { LogMonitor } from '../../telemetry/log-monitor.ts';
 import { logLevelField } from './log-routes.ts';
 import { type NodeContext, requireNodeCanServeReads } from '../node-context.ts';
+
+/** Maximum number of open `sys/monitor` log streams per node. Each stream formats every line and has its own queue. */
+const logMonitorsMax = 16;
+/** Interval at which the token of a `sys/monitor` client is checked again. */
+const logMonitorTokenRecheckIntervalMs = 1_000;
+/**
+ * How long a `sys/monitor` log stream stays open while the node cannot reach a quorum to check the client's token. This
+ * is long enough to deliver the `quorum-lost` log line, and limits the use of a revoked token on a partitioned node.
+ */
+const logMonitorQuorumLossTimeoutMs = 30_000;
 
 const fields = {
   log_level: logLevelField({

@@ -9,13 +9,12 @@ import { isIssuedBy, type ParsedCertificate, parseCertificate } from '@lockstep/
 import { listTimeGaps, readTimeCheckpoint, sumTimeGaps } from '../../apply/cluster-time.ts';
 import { listClusterCas } from '../../features/cluster/members/adopt-ca.ts';
 import { isRenewalDue, issueNodeCertificate } from '../../features/cluster/members/cluster-ca.ts';
-import {
-  leaderlessRenewalDelayMs,
-  nodeCertificateValidityMs,
-  renewalReadTimeoutMs,
-} from '../../features/cluster/members/limits.ts';
+import { nodeCertificateValidityMs, renewalReadTimeoutMs } from '../../features/cluster/members/limits.ts';
 import { canServeReads, type NodeContext } from '../node-context.ts';
 import { createBootstrapCaReader } from '../open-members.ts';
+
+/** Time without a leader after which a node issues certificates anyway. By then, its peers have reported a removal. */
+const leaderlessRenewalDelayMs = 10_000;
 
 export type RenewalOutcome =
   | { readonly kind: 'renewed'; readonly certificate: Buffer }

@@ -6,7 +6,7 @@ import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-c
 import { encodePem, parsePemBlocks } from '@lockstep/contract/pem';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { issueNodeCertificate } from '../../features/cluster/members/cluster-ca.ts';
-import { certificatePollIntervalMs, certificateRenewalIntervalMs } from '../../features/cluster/members/limits.ts';
+import { certificateRenewalIntervalMs } from '../../features/cluster/members/limits.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import { logTaskFailure } from '../../telemetry/log.ts';
 import { NodeIdentityStore } from '../bootstrap/node-identity.ts';
@@ -14,6 +14,9 @@ import { getIssueTime, renewMemberCertificate } from './certificate-issuer.ts';
 import { requestRenewal } from './certificate-rpc.ts';
 import { findValidityProblem, listHostsNotInCertificate } from '../config/listener-certificate.ts';
 import { canServeReads, type NodeContext } from '../node-context.ts';
+
+/** Interval at which a node looks for an adopted CA, and tries to replace an invalid certificate. An operator waits. */
+const certificatePollIntervalMs = 2_000;
 
 /**
  * Periodically renews the certificate that the cluster CA issued to this node, and adds the configured names that it

@@ -4,7 +4,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Consensus } from '@lockstep/core/port';
 import { isIssuedBy, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { callReachableMember } from '../../background/member-queries.ts';
-import { renewalReadTimeoutMs, renewalRequestBytesMax } from '../../features/cluster/members/limits.ts';
+import { renewalReadTimeoutMs } from '../../features/cluster/members/limits.ts';
+
+/** Maximum size of a request for a renewal. Fits a certificate whose names have accumulated over several changes. */
+const renewalRequestBytesMax = 64 * 1024;
 
 const requestPrefix = Buffer.from('renew-certificate:');
 

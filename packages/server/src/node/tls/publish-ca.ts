@@ -7,11 +7,17 @@ import { sendRequest } from '@lockstep/net/http-client';
 import { encodePem, parsePemBlocks } from '@lockstep/contract/pem';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { loadCertificates, readTlsFile } from '@lockstep/client/tls-files';
-import { caConfigMapWriteIntervalMs, caConfigMapWriteRetryMs, caConfigMapWriteTimeoutMs } from '../../limits.ts';
+import { caConfigMapWriteIntervalMs, caConfigMapWriteTimeoutMs } from '../../limits.ts';
 import { NodeIdentityStore } from '../bootstrap/node-identity.ts';
 import type { CaConfigMap, NodeConfig } from '../config/config.ts';
 import { canServeReads, type NodeContext } from '../node-context.ts';
 import { createBootstrapCaReader } from '../open-members.ts';
+
+/**
+ * Interval at which a node checks whether to write the CA certificate to its Kubernetes ConfigMap. A failed write is
+ * retried after the same interval.
+ */
+const caConfigMapWriteRetryMs = 2_000;
 
 /**
  * Keeps the CA certificate in the configured Kubernetes ConfigMap, until `opened` is disposed. Only a leader that has

@@ -13,7 +13,6 @@ import {
   type RecordOptions,
 } from '../../request/replication/replicated-log.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
-import { auditLinesPerTurnMax } from './limits.ts';
 import {
   type FormattedOrigin,
   type EngineTaskCall,
@@ -26,6 +25,12 @@ import { decodeOutcome } from './relay-codec.ts';
 import { getClockOriginMs, ThreadChannel, toCloneableBytes } from './thread-channel.ts';
 import type { ExternalSignRequest } from '../../request/runtime-features.ts';
 import type { OffloadTask } from '../../offload/run-offloaded-function.ts';
+
+/**
+ * Audit lines that a worker sends at once, and from its backlog for each turn of the main thread.
+ * A full batch of KV moves has about 100,000.
+ */
+const auditLinesPerTurnMax = 1_024;
 
 /** Gives a request worker the services that exist once per node: the Raft log, the audit devices and the task pool. */
 export class MainThreadClient implements ReplicatedLog {

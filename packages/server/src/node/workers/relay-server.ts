@@ -1,9 +1,13 @@
 import type { ApiRequest, ApiResponse, RequestHandler } from '../../request/api-request.ts';
 import type { PublishedEvent } from '../../request/subscription.ts';
-import { subscriptionPositionIntervalMs } from './limits.ts';
 import type { RelayMethods, RelayResult, WorkerMethods } from './protocol.ts';
 import { decodeRequest, type EncodedRequest, encodeResponse } from './relay-codec.ts';
 import { type ThreadChannel, toBuffer, toCloneableBytes } from './thread-channel.ts';
+
+/**
+ * Interval at which the positions of event subscriptions are sent to a worker. Listeners report them far less often.
+ */
+const subscriptionPositionIntervalMs = 1_000;
 
 export interface RelayServerOptions {
   readonly worker: ThreadChannel<WorkerMethods>;

@@ -21,7 +21,6 @@ import { tooManyRequests } from '../../request/response-format.ts';
 import { UseQueue } from '../../request/inventory/use-queue.ts';
 import { beginTrace } from '../../telemetry/tracing/request-trace.ts';
 import { type ApiListenerHooks, type ApiListeners, startApiListeners } from '../api-listeners.ts';
-import { replicaRefreshIntervalMs } from './limits.ts';
 import { MainThreadClient } from './main-thread-client.ts';
 import type { WorkerMethods, WorkerSettings } from './protocol.ts';
 import { RelayClient } from './relay-client.ts';
@@ -29,6 +28,11 @@ import { toBuffer } from './thread-channel.ts';
 import { createWorkerRuntime, needsMainThread } from './worker-runtime.ts';
 import { canRunInWorker } from './worker-routes.ts';
 import { TurnScheduler } from '../../request/overload/turn-scheduler.ts';
+
+/**
+ * Interval at which a worker moves to a newer database snapshot. It holds the writes of about two intervals in memory.
+ */
+const replicaRefreshIntervalMs = 100;
 
 /** A request worker. It serves connections, runs the requests that it can, and relays the others to the main thread. */
 export class RequestWorker {

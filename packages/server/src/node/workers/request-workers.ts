@@ -7,11 +7,15 @@ import type { RequestHandler } from '../../request/api-request.ts';
 import type { ApiListeners, ApiListenerSettings } from '../api-listeners.ts';
 import type { ListenerConfig } from '../config/config.ts';
 import { canServeReads } from '../node-context.ts';
-import { workerCheckIntervalMs, workerRestartDelayMs } from './limits.ts';
 import type { MainThreadComponents } from './main-thread-methods.ts';
 import { getClockOriginMs } from './thread-channel.ts';
 import { WorkerThread } from './worker-thread.ts';
 import { inventoryFeature } from '../../features/access/inventory/feature.ts';
+
+/** Delay before an exited worker is restarted, so that a worker that cannot start does not occupy a core. */
+const workerRestartDelayMs = 500;
+/** Interval at which the main thread checks each worker and sends it the node's status. */
+const workerCheckIntervalMs = 100;
 
 export interface RequestWorkersOptions extends Omit<MainThreadComponents, 'onCorruption'> {
   readonly state: StateDb;

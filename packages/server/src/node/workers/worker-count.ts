@@ -1,7 +1,15 @@
 import type { NodeConfig } from '../config/config.ts';
-import { mainThreadCpus, mainThreadMemoryBytes, workerMemoryBytes, workersCpusMin } from './limits.ts';
 import { defaultWorkersMax } from '../../limits.ts';
 import type { ResourceLimits } from './resource-limits.ts';
+
+/** Fewest CPUs with which a node starts workers by default. Workers add CPU time to each request. */
+const workersCpusMin = 4;
+/** CPUs that the default leaves to the main thread, the databases and the task pool. */
+const mainThreadCpus = 2;
+/** Memory that the default leaves to the rest of the node, as docs/operations/sizing.md recommends. */
+const mainThreadMemoryBytes = 1024 * 1024 * 1024;
+/** Memory that the default requires for each worker. A busy worker uses about 150 MiB. */
+const workerMemoryBytes = 256 * 1024 * 1024;
 
 /** A number of request workers, and the setting or resource that decided it. */
 export interface WorkerCount {

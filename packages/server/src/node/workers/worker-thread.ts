@@ -5,12 +5,26 @@ import type { ReplicaLink } from '@lockstep/storage/replica-link';
 import { listenerShutdownGraceMs } from '../../listeners/limits.ts';
 import { type LogFields, toErrorLogFields } from '../../telemetry/log.ts';
 import type { ApiListenerSettings } from '../api-listeners.ts';
-import { workerBacklogBytesMax, workerMissedChecksMax, workerStartTimeoutMs, workerStepTimeoutMs } from './limits.ts';
 import { createMainThreadMethods, type MainThreadComponents } from './main-thread-methods.ts';
 import type { MainThreadMethods, NodeStatus, WorkerMethods, WorkerSettings } from './protocol.ts';
 import { RelayServer } from './relay-server.ts';
 import { ThreadChannel } from './thread-channel.ts';
 import { inventoryFeature } from '../../features/access/inventory/feature.ts';
+
+/** Timeout for a worker to load its modules and listen. It takes about a second on an idle machine. */
+const workerStartTimeoutMs = 120_000;
+/**
+ * Time for a worker to drop its keys, switch databases or, beyond the listeners' grace period, stop. The node waits for
+ * these steps, so a slower worker is terminated.
+ */
+const workerStepTimeoutMs = 5_000;
+/**
+ * Number of consecutive checks (30 s) after which an unresponsive worker is terminated. Checks are counted instead of
+ * time, so that a paused process keeps its workers.
+ */
+const workerMissedChecksMax = 300;
+/** Maximum size of the state changes that a worker has not processed. Beyond it, the worker is terminated. */
+const workerBacklogBytesMax = 256 * 1024 * 1024;
 
 /**
  * The main thread's handle on one request worker. It sends the worker keys and state, and terminates it if it stalls.

@@ -1,8 +1,13 @@
 import type { Reply } from '@lockstep/contract/engine';
 import type { ReadSet } from '@lockstep/contract/read-set';
-import { auditLinesWithoutYieldMax } from '../../limits.ts';
 import type { RejectedRequest } from '../api-request.ts';
 import type { RequestAuditWriter } from './request-auditor.ts';
+
+/**
+ * Deferred response lines that one attempt may write to the audit log without yielding first.
+ * They take about a millisecond.
+ */
+const auditLinesWithoutYieldMax = 32;
 
 /**
  * Holds the response lines of implied, nested and delegated requests until the outcome of their transaction is known.

@@ -2,16 +2,24 @@ import { mfaValidationEngine } from '@lockstep/auth/identity/mfa/validation-engi
 import { LockstepError } from '@lockstep/contract/errors';
 import { LoginFailedError, LoginPendingError, type LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import { NamespaceId } from '@lockstep/contract/ids';
-import {
-  loginFailuresKeptMax,
-  loginFailuresLoggedPerMinuteMax,
-  loginFailureTextLengthMax,
-} from '../../telemetry/limits.ts';
 import { type Logger, toErrorLogFields } from '../../telemetry/log.ts';
 import { LogRateLimiter } from '../../telemetry/log-rate-limiter.ts';
 import type { AdmittedRequest } from '../admitted-request.ts';
 import type { ApiRequest } from '../api-request.ts';
 import { redactInputs } from './redact-inputs.ts';
+
+/**
+ * Maximum number of failed logins logged per minute, so that clients cannot flood the log. Logins with a known role or
+ * user are counted separately from the rest.
+ */
+export const loginFailuresLoggedPerMinuteMax = 60;
+/**
+ * Maximum number of failed logins kept in memory. Logins with a known role or user are counted separately from the
+ * rest.
+ */
+const loginFailuresKeptMax = 500;
+/** Maximum length of the role, user and reason of a failed login. */
+const loginFailureTextLengthMax = 256;
 
 /** A failed login as operators see it. It omits the request path, which may contain a password typed as a username. */
 export type LoginFailure = {

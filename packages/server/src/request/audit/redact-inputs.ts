@@ -1,6 +1,9 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { redact } from '@lockstep/contract/redact';
-import { redactedInputsLengthMax, redactedInputsMax } from '../../telemetry/limits.ts';
+
+/** Maximum number and total length of the request values that are redacted from a plugin's error. */
+const redactedInputsMax = 32;
+const redactedInputsLengthMax = 16_384;
 
 /**
  * Removes a request's values from a plugin's error, which may repeat any of them (CVE-2025-4166).

@@ -3,8 +3,14 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { MountKey } from '../../apply/reservations.ts';
 import type { DeadlineTracker } from '../../apply/wait.ts';
 import { reservationLifetimeMs } from '../../limits.ts';
-import { abandonedRequestsPerTenantMax, queuedRequestsPerTenantMax, reservationUseMs } from './limits.ts';
 import { ReservationClient, type ReservationRuntime } from './reservation-client.ts';
+
+/** Time for which a queue starts requests under one reservation. Other nodes' queues then go first. */
+const reservationUseMs = 200;
+/** Maximum requests of a tenant that wait in one thread's queues. Most of a longer queue would time out. */
+const queuedRequestsPerTenantMax = 2_048;
+/** Maximum revocations of a tenant that stay in one thread's queues without a client. No memory limit counts them. */
+const abandonedRequestsPerTenantMax = 64;
 
 /** Selects a queue. Each route has its own, so that a route's backlog does not delay the requests of another. */
 export interface QueueAddress extends MountKey {

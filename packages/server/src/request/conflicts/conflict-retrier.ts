@@ -6,7 +6,23 @@ import { hashKey, type MountKey } from '../../apply/reservations.ts';
 import type { TransactionExpectation } from '../../apply/transaction.ts';
 import { ConflictError } from './conflict-error.ts';
 import type { ConflictQueues, QueueAddress } from './conflict-queues.ts';
-import { keysPerReservationMax, queueTimeRatio, shortQueueLength, stalledAttemptsMax } from './limits.ts';
+
+/**
+ * Maximum consecutive attempts of a request that fail although no competing write has committed, as during leader
+ * changes.
+ */
+const stalledAttemptsMax = 8;
+/** Maximum keys of a reservation. A request reserves those on which it has most recently conflicted. */
+const keysPerReservationMax = 8;
+/**
+ * Length up to which a queue ignores its tenant's limit, so that one client's backlog does not refuse other clients.
+ */
+const shortQueueLength = 64;
+/**
+ * Share of a request's remaining time that it may spend in a queue.
+ * The rest lets its last attempt end with a known outcome.
+ */
+const queueTimeRatio = 0.9;
 
 /** The request that a retry belongs to. */
 export interface RetriedRequest extends Pick<QueueAddress, 'tenant' | 'route'> {

@@ -9,7 +9,9 @@ import { readReservations } from '../../apply/reservations.ts';
 import { reservationLifetimeMs } from '../../limits.ts';
 import type { Transaction } from '../../apply/transaction.ts';
 import type { RecordOptions } from '../replication/replicated-log.ts';
-import { reservationPollIntervalMs } from './limits.ts';
+
+/** Interval at which a thread checks whether a reservation has ended. It is shorter than a commit. */
+const reservationPollIntervalMs = 4;
 
 /** The part of a `Runtime` that reservations use. */
 export interface ReservationRuntime {

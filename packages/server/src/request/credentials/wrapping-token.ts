@@ -18,7 +18,6 @@ import { appendLinks, linksWithIssuersMax } from '@lockstep/contract/provenance'
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
-import { publicWrappingBytesMax, publicWrappingTtlSecondsMax } from '../../limits.ts';
 import type { AdmittedRequest } from '../admitted-request.ts';
 import type { ApiRequest } from '../api-request.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
@@ -32,6 +31,11 @@ import {
   type WrappedRequest,
 } from '../wrapping/public-wrapping.ts';
 import { rootScope } from '../scope.ts';
+
+/** Maximum TTL of a public wrapping token. A login that awaits MFA, which such a token may hold, lasts as long. */
+const publicWrappingTtlSecondsMax = 300;
+/** Maximum size of the response in a public wrapping token. It fits a certificate chain. */
+const publicWrappingBytesMax = 64 * 1024;
 
 /** A new wrapping token, with the facts and preconditions that store it. */
 export interface WrappingTokenFacts {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { storedUseCodec, useCallerCodec } from '../../apply/inventory/facts.generated.ts';
-import { queuedUseUnitsMax, useRepeatWindowMs } from '../../apply/inventory/limits.ts';
-import { type QueuedUse, UseQueue } from './use-queue.ts';
+import { useRepeatWindowMs } from '../../apply/inventory/limits.ts';
+import { type QueuedUse, UseQueue, queuedUseUnitsMax } from './use-queue.ts';
 
 const units = queuedUseUnitsMax / 100;
 

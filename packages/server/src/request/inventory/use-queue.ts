@@ -2,8 +2,13 @@ import { rootNamespace } from '@lockstep/contract/ids';
 import { createGap, type GapReason, joinGaps } from '../../apply/inventory/coverage.ts';
 import type { Gap, StoredUse, UseCaller } from '../../apply/inventory/facts.generated.ts';
 import { findHostKey } from '../../apply/inventory/host-uses.ts';
-import { queuedUseUnitsMax, unsavedGapTenantsMax, useRepeatWindowMs } from '../../apply/inventory/limits.ts';
+import { useRepeatWindowMs } from '../../apply/inventory/limits.ts';
 import { combineUses } from '../../apply/inventory/records.ts';
+
+/** Capacity of one thread's queue of uses, in units. A tenant may occupy at most as many units as remain free. */
+export const queuedUseUnitsMax = 100_000;
+/** Maximum number of tenants with unsaved gaps in one thread. The gaps of further tenants concern all namespaces. */
+const unsavedGapTenantsMax = 1_000;
 
 /** A use that is not stored yet. */
 export interface QueuedUse {

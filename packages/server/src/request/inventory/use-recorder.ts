@@ -3,7 +3,7 @@ import type { SecretRevision } from '@lockstep/contract/secret-revision';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { createGap, type GapReason } from '../../apply/inventory/coverage.ts';
 import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
-import { recentUseUnitsMax, useRepeatWindowMs } from '../../apply/inventory/limits.ts';
+import { useRepeatWindowMs } from '../../apply/inventory/limits.ts';
 import { countCallerUnits, countUnits, countUseUnits, isNewerRevision } from '../../apply/inventory/records.ts';
 import { requestDeadlineMsMax } from '../../limits.ts';
 import type { MountRouter } from '../runtime-interfaces.ts';
@@ -11,6 +11,9 @@ import { getRoutingState, getTenantId, type Scope } from '../scope.ts';
 import { identifyCaller } from './identify-caller.ts';
 import { copyText, type ObservedUse, toStoredUse } from './observed-use.ts';
 import type { UseQueue } from './use-queue.ts';
+
+/** Units of recent uses that a thread remembers: those of 10,000 workloads with ten paths each, in about 30 MB. */
+const recentUseUnitsMax = 150_000;
 
 /** The part of a `Runtime` that records uses. */
 export interface UseObserver {

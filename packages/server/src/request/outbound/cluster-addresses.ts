@@ -2,7 +2,9 @@ import { lookup } from 'node:dns/promises';
 import { networkInterfaces } from 'node:os';
 import { AddressDeniedError } from '@lockstep/contract/outbound-network';
 import type { ReplicatedLog } from '../replication/replicated-log.ts';
-import { clusterAddressesTtlMs } from '../../limits.ts';
+
+/** How long the resolved addresses of the members are cached. A pod's address changes when it is recreated. */
+const clusterAddressesTtlMs = 5_000;
 
 /** The IP addresses of the cluster's members and of this node's network interfaces. They are resolved on demand. */
 export class ClusterAddresses {

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { concurrentTenantLookupsMax, lookupsPerTenantMax } from '../../limits.ts';
-import { TenantResolver } from './tenant-resolver.ts';
+import { TenantResolver, concurrentTenantLookupsMax, lookupsPerTenantMax } from './tenant-resolver.ts';
 
 test('lookups that hang occupy a bounded number of threads, and do not delay another tenant', async () => {
   let hanging = 0;

@@ -1,8 +1,17 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NameResolver } from '@lockstep/contract/outbound-network';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import { concurrentTenantLookupsMax, lookupsPerTenantMax, queuedLookupsPerTenantMax } from '../../limits.ts';
 import { FairQueue } from '../../offload/fair-queue.ts';
+
+/**
+ * Maximum concurrent name lookups of all namespaces other than root. A lookup cannot be canceled, and libuv runs eight
+ * at a time. The remainder is left for the addresses of members, seals and the root namespace's engines.
+ */
+export const concurrentTenantLookupsMax = 6;
+/** Maximum concurrent name lookups of a top-level namespace and its descendants. */
+export const lookupsPerTenantMax = 2;
+/** Maximum waiting name lookups of a top-level namespace and its descendants. */
+const queuedLookupsPerTenantMax = 1_024;
 
 /**
  * Shares the system's resolver between tenants. Without it, a tenant whose name server never responds would occupy

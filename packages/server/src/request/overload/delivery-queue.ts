@@ -6,16 +6,28 @@ import type { ApiRequest, ApiResponse, RequestHandler } from '../api-request.ts'
 import type { RequestClass } from './request-class.ts';
 import {
   deliveriesPerHostMax,
-  deliveryRetryAfterMsMax,
-  deliveryRunMs,
   deliveryWaitFraction,
   deliveryWindow,
-  waitingDeliveriesMax,
-  returnIntervalFraction,
-  runningHostTurns,
   shedRetryAfterSeconds,
   startIntervalSamples,
 } from './limits.ts';
+
+/**
+ * Turns of running hosts for each turn of a starting host, while both wait.
+ * It does not grow with the fleet, so a new host always starts.
+ */
+const runningHostTurns = 7;
+/** Maximum waiting deliveries of one tenant's starting hosts, and of its running hosts. */
+const waitingDeliveriesMax = 1_024;
+/** Longest time for which a delivery runs. The rest of a longer timeout is for waiting in the queue. */
+const deliveryRunMs = 10_000;
+/** Longest `Retry-After` of a starting host. It bounds the idle time that a wrong estimate can cause. */
+const deliveryRetryAfterMsMax = 180_000;
+/**
+ * Refused hosts return at this fraction of the interval between starts.
+ * An early host only waits, and a late one wastes capacity.
+ */
+const returnIntervalFraction = 0.8;
 
 interface QueueClock {
   /** Returns a monotonic time. */

@@ -2,9 +2,10 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import type { ApiRequest, ApiResponse } from '../api-request.ts';
 import { classifyRequest } from '../classify-request.ts';
-import { deferredRequestsPerTokenMax, turnBudgets, waitingRequestsMax, windowSlotsMin } from './limits.ts';
+import { deferredRequestsPerTokenMax, waitingRequestsMax } from './limits.ts';
+import { windowSlotsMin } from './request-queue.ts';
 import { VirtualEventLoop } from './event-loop.fixture.ts';
-import { TurnScheduler } from './turn-scheduler.ts';
+import { TurnScheduler, turnBudgets } from './turn-scheduler.ts';
 import { LoadShedder } from './load-shedder.ts';
 
 const request: ApiRequest = {

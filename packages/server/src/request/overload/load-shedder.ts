@@ -11,15 +11,17 @@ import type {
 import type { RequestClass } from './request-class.ts';
 import { DeferredRequests } from './deferred-requests.ts';
 import { DeliveryQueue, isDelivery } from './delivery-queue.ts';
-import {
-  deferredRequestsMax,
-  drainingDeliveryWaitMsMax,
-  queuePollIntervalMs,
-  shedRetryAfterSeconds,
-  waitingRequestsMax,
-} from './limits.ts';
+import { deferredRequestsMax, shedRetryAfterSeconds, waitingRequestsMax } from './limits.ts';
 import { RequestQueue, type Slot } from './request-queue.ts';
 import type { TurnScheduler } from './turn-scheduler.ts';
+
+/** Interval at which a queue without other events is checked for expired slots. */
+const queuePollIntervalMs = 50;
+/**
+ * An unhealthy node refuses a delivery that has waited longer than this.
+ * It still tries the others, which a full disk does not stop.
+ */
+const drainingDeliveryWaitMsMax = 1_000;
 
 export interface LoadShedderOptions {
   readonly scheduler: TurnScheduler;

@@ -1,10 +1,11 @@
-import {
-  drainingQueueRatio,
-  overloadIntervalMs,
-  progressGapMsMax,
-  queueDelayTargetMs,
-  toleratedQueueLength,
-} from './limits.ts';
+import { overloadIntervalMs, queueDelayTargetMs } from './limits.ts';
+
+/** Most time that one gap in a queue's progress adds to the interval, so that a pause does not count as overload. */
+const progressGapMsMax = 200;
+/** Length up to which a queue does not start shedding. A slow machine then still serves a few hundred clients. */
+const toleratedQueueLength = 256;
+/** A queue that has shrunk below this fraction of its peak within an interval is draining. */
+const drainingQueueRatio = 0.9;
 
 /**
  * Tells a standing queue from a burst, as CoDel does (RFC 8289, section 3): a queue is overloaded once its delay has

@@ -1,7 +1,7 @@
 import { rootNamespace } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { applyWorkPerMs, proposedWorkMax, proposedWorkTimeoutMs, waitingProposalBytesMax } from '../../limits.ts';
-import { type Proposal, ProposalWindow } from './proposal-window.ts';
+import { applyWorkPerMs, proposedWorkMax } from '../../limits.ts';
+import { type Proposal, ProposalWindow, proposedWorkTimeoutMs, waitingProposalBytesMax } from './proposal-window.ts';
 
 /** Returns a window that one proposal has filled. */
 function createFullWindow() {

@@ -1,13 +1,14 @@
 import type { Clock } from '@lockstep/core/clocks/timings';
 import { rootNamespace } from '@lockstep/contract/ids';
-import {
-  applyWorkPerMs,
-  proposedWorkMax,
-  proposedWorkTimeoutMs,
-  waitingProposalBytesMax,
-  waitingProposalOverheadBytes,
-} from '../../limits.ts';
+import { applyWorkPerMs, proposedWorkMax } from '../../limits.ts';
 import { type Share, ShareTree } from '../../offload/share-tree.ts';
+
+/** Time after which a proposal's work no longer counts. A lost entry has no outcome until another takes its index. */
+export const proposedWorkTimeoutMs = 2_000;
+/** Maximum memory of the transactions that wait to be proposed. A tenant may hold as much as remains free. */
+export const waitingProposalBytesMax: number = 128 * 1024 * 1024;
+/** Estimated memory of a waiting transaction besides its bytes. */
+const waitingProposalOverheadBytes = 4_096;
 
 export interface Proposal {
   /** The tenant and the client. */

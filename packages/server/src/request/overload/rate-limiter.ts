@@ -7,8 +7,10 @@ import {
   type QuotaRequest,
   readRateLimitExemptPaths,
 } from '@lockstep/engine-system/quotas/read-quotas';
-import { rateLimitAddressesMax } from '../../limits.ts';
 import type { ApiRequest } from '../api-request.ts';
+
+/** Maximum client addresses tracked for rate limit quotas (about 10 MiB). */
+const rateLimitAddressesMax = 50_000;
 
 type RateQuota = Pick<Quota, 'name' | 'milliRate' | 'intervalSeconds' | 'blockSeconds'> & {
   /** Replaces Vault's error message. */

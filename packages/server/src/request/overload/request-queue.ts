@@ -1,21 +1,29 @@
 import type { EventLoopMonitor } from '@lockstep/core/peers/handshake-limiter';
-import {
-  busyUtilization,
-  busyWindowSlotsMin,
-  protectedRequestsMax,
-  protectedRequestsPerClientMax,
-  queueDelayTargetMs,
-  reservedSlots,
-  reservedSlotsPerClient,
-  shedPerTurnMax,
-  slotHoldMs,
-  waitingRequestsMax,
-  windowPeriodMs,
-  windowSlotsMax,
-  windowSlotsMin,
-} from './limits.ts';
+import { protectedRequestsMax, queueDelayTargetMs, waitingRequestsMax, windowPeriodMs } from './limits.ts';
 import { OverloadDetector } from './overload-detector.ts';
 import { type Share, ShareTree } from '../../offload/share-tree.ts';
+
+/** A token's request is exempt only while the token has at most this many waiting in its class. */
+const protectedRequestsPerClientMax = 16;
+/** Maximum requests that leave the queue by shedding in one event loop turn. */
+const shedPerTurnMax = 256;
+/** Smallest window: enough for requests to share fsyncs and round trips. */
+export const windowSlotsMin = 128;
+/** Smallest window while the thread is busy. More requests would then only lengthen its turns. */
+const busyWindowSlotsMin = 64;
+/** Largest window, which bounds the work that resumes at once after a pause. */
+const windowSlotsMax = 2_048;
+/**
+ * Slots beyond the window, so that a modest client does not wait for another's requests to complete. Each level of the
+ * shares has this many, so that one tenant's tokens cannot take those of other tenants or of priority requests.
+ */
+const reservedSlots = 32;
+/** A share may use the reserved slots of its level while it has fewer requests running than this. */
+const reservedSlotsPerClient = 16;
+/** Time after which a request gives up its slot if the thread is not busy. It is waiting, such as for a database. */
+const slotHoldMs = 500;
+/** Event loop utilization above which slow requests are waiting for the thread itself, and keep their slots. */
+const busyUtilization = 0.8;
 
 /** A request that has to wait. The queue calls either `start` or `drop`, once. */
 export interface QueuedRequest {

@@ -2,8 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { VirtualEventLoop } from './event-loop.fixture.ts';
-import { acceptOnlyMsMax, overloadedHandshakeBudget, turnBudgets } from './limits.ts';
-import { TurnScheduler } from './turn-scheduler.ts';
+import { TurnScheduler, acceptOnlyMsMax, turnBudgets, overloadedHandshakeBudget } from './turn-scheduler.ts';
 
 const kinds = ['admission', 'authenticated', 'unauthenticated', 'refusal', 'handshake'] as const;
 

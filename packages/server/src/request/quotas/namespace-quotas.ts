@@ -7,12 +7,17 @@ import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../../apply/transaction.ts';
-import { unauthenticatedRateMultiplier } from '../../limits.ts';
 import type { ApiRequest } from '../api-request.ts';
 import { findValidToken, resolveCurrentPermissions } from '../authorize/authenticate.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { StateReader, TokenVerifier } from '../runtime-interfaces.ts';
 import { type Scope, isWithin, listEnclosingTenants, listRateQuotas, readScope } from '../scope.ts';
+
+/**
+ * Unauthenticated requests to a namespace from all addresses, as a multiple of its rate quota. One address may use the
+ * whole quota, because a tenant's clients may share an address, and must still leave room for the logins of others.
+ */
+const unauthenticatedRateMultiplier = 4;
 
 /** Takes the place of the address in a counter that all addresses share. */
 const allAddresses = 'all addresses';

@@ -5,7 +5,11 @@ import type { Consensus, MembersQueryOutcome } from '@lockstep/core/port';
 import type { Membership } from '@lockstep/core/raft/types';
 import { listRegionMembers, listRegions } from '@lockstep/core/regions/regions';
 import type { DeadlineTracker } from '../../apply/wait.ts';
-import { standbyPollIntervalMs, standbySilentMsMax } from './limits.ts';
+
+/** Pause between two queries of the leader's replication progress. All waiting requests of a node share each query. */
+const standbyPollIntervalMs = 10;
+/** Time without contact with the leader after which no request waits for a member that also sends no status reports. */
+const standbySilentMsMax = 2_000;
 
 /** The waits that began during one query. They share each check, so its cost does not grow with their number. */
 interface WaitGroup {

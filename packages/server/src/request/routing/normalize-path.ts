@@ -1,5 +1,8 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { pathSegmentBytesMax, requestPathBytesMax, requestPathSegmentsMax } from '../../limits.ts';
+import { requestPathBytesMax, requestPathSegmentsMax } from '../../limits.ts';
+
+/** Maximum size of a path segment: twice the longest name that any engine allows. */
+export const pathSegmentBytesMax = 512;
 
 /**
  * Removes leading, trailing and repeated slashes from a decoded path, giving the path that Vault would redirect to.

@@ -5,8 +5,11 @@ import { leaseKey } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { getSiblingMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../../apply/transaction.ts';
-import { leaseRevocationRetryDelayMs, requestDeadlineMs } from '../../limits.ts';
+import { requestDeadlineMs } from '../../limits.ts';
 import type { LogWriter } from '../runtime-interfaces.ts';
+
+/** Delay between attempts to revoke a lease whose credential never reached the client. */
+const leaseRevocationRetryDelayMs = 250;
 
 /**
  * Ends a lease whose credential was never delivered, so that the leader revokes it immediately. If this cannot be

@@ -27,7 +27,7 @@ import type { AclCache } from '../caller-acl.ts';
 import { createAclCache } from '../services/review-grant.ts';
 import type { ApiResponse, ApiRequest } from '../api-request.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
-import { jobDeadlineMs, cacheEvictionIntervalMs, requestDeadlineMs } from '../../limits.ts';
+import { jobDeadlineMs, requestDeadlineMs } from '../../limits.ts';
 import { isMountRemoved, type MountResourceCache } from './mount-resource-cache.ts';
 import { RateLimiter } from '../overload/rate-limiter.ts';
 import type { WorkerPool } from '../../offload/worker-pool.ts';
@@ -63,6 +63,12 @@ import { JobFailureLog } from '../../telemetry/job-failures.ts';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 import { SourceCache } from '../source-cache.ts';
 import { checkSources } from '../sources/token-sources.ts';
+
+/**
+ * A cached value, ACL or authorization result is evicted after one or two such intervals without a use.
+ * Otherwise, the entries of deleted tokens, hosts and services would fill the caches, which can take over 300 MB.
+ */
+export const cacheEvictionIntervalMs: number = 10 * 60_000;
 
 export interface RuntimeOptions {
   readonly state: Pick<StateDb, 'mountState' | 'appliedIndex' | 'restored' | 'evictIdlePlaintext'>;

@@ -6,7 +6,6 @@ import type { NamespaceId } from '@lockstep/contract/ids';
 import { createLink, derivePrincipal } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import type { ServiceDelivery } from '@lockstep/reports/service-reports';
-import { nameReservationMs } from '@lockstep/service/limits';
 import { getHostGroupRoleName, getServiceIdPath, namePattern } from '@lockstep/service/names';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { readServiceRecord } from '../../apply/services/records.ts';
@@ -15,6 +14,9 @@ import type { StateReader } from '../runtime-interfaces.ts';
 import type { Scope } from '../scope.ts';
 import { findPlaceLoss, OwnerDenialError } from '../service-grants.ts';
 import { type AccessGrantReader, hasEndedAccessGrant } from '../access-grants/access-grants.ts';
+
+/** Time for which a deleted service's SPIFFE ID logs in to no other role. */
+const nameReservationMs = 25 * 3_600_000;
 
 type Reader = Pick<StateReader, 'state'>;
 

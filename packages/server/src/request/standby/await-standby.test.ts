@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { MemoryState } from '@lockstep/contract/memory-state';
 import { expect, test } from 'vitest';
 import type { ApiRequest, ApiResponse } from '../api-request.ts';
-import { windowSlotsMin } from '../overload/limits.ts';
+import { windowSlotsMin } from '../overload/request-queue.ts';
 import { LoadShedder } from '../overload/load-shedder.ts';
 import { replayReply } from '../steps/commit/idempotency.ts';
 import { requireKeyReplicated, warnUnlessReplicated } from './await-standby.ts';

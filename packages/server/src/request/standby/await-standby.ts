@@ -5,7 +5,13 @@ import { standbyWarningPrefix } from '@lockstep/contract/standby-rules';
 import { readWaiverEndMs } from '@lockstep/engine-system/standby-settings';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { LogWriter } from '../runtime-interfaces.ts';
-import { keyStandbyWaitMs, revocationStandbyWaitMs, standbyWaitDeadlineMarginMs } from '../replication/limits.ts';
+
+/** Longest wait for the standby before a revocation succeeds with a warning. It allows for many round trips. */
+const revocationStandbyWaitMs = 2_000;
+/** Longest wait for the standby before or after a key is stored. The request then fails, so it waits longer. */
+const keyStandbyWaitMs = 5_000;
+/** Time that a revocation's wait leaves before the request's deadline, for the audit line and the response. */
+const standbyWaitDeadlineMarginMs = 250;
 
 export type StandbyWaiter = Pick<LogWriter, 'state' | 'waitForStandby'>;
 

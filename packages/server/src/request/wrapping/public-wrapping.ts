@@ -15,10 +15,14 @@ import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cu
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
-import { publicWrappingSlotsPerClient, publicWrappingSlotsPerPool } from '../../limits.ts';
 import type { AdmittedRequest } from '../admitted-request.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
 import { getTenantId, type Scope } from '../scope.ts';
+
+/** Maximum public wrapping tokens in each of the two pools, which therefore hold at most 32 MiB each. */
+const publicWrappingSlotsPerPool = 512;
+/** Maximum public wrapping tokens of one client. One SHA-512 digest selects its slots, with two bytes for each. */
+const publicWrappingSlotsPerClient = 32;
 
 /** Marks the token. A token that a client creates has a display name that starts with `token`. */
 const displayName = 'public-wrapping';

@@ -5,8 +5,13 @@ import type { AutoSealAttemptResult } from '@lockstep/seal/retrying-seal';
 import { defineCounters, defineGauges, type MetricsSource, type MetricDefinition } from './metric-rows.ts';
 import { RecentSummary } from './recent-summary.ts';
 import type { TraceExportCounts } from '../tracing/traces.ts';
-import { eventLoopSampleIntervalMs } from '../limits.ts';
 import { version } from '../../version.ts';
+
+/**
+ * Interval of the timer behind the `nodejs_eventloop_lag_*_seconds` statistics, whose values include it.
+ * With prom-client's default of 10 ms, this timer causes most wakeups of an idle node.
+ */
+const eventLoopSampleIntervalMs = 50;
 
 /** Histogram bucket bounds for request durations, in seconds. */
 const requestBuckets = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];

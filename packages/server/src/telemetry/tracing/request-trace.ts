@@ -1,8 +1,10 @@
 import type { ErrorCode } from '@lockstep/contract/errors';
 import type { Operation } from '@lockstep/contract/engine';
 import type { Random } from '@lockstep/seal/random';
-import { traceStepsMax } from './limits.ts';
 import { parseTraceParent, type TraceParent } from './trace-parent.ts';
+
+/** Maximum steps recorded per request. A request whose handler is retried several times has about twenty. */
+const traceStepsMax = 32;
 
 /** The fields of a request that tracing reads. */
 export interface TraceableRequest extends Pick<TracedRequest, 'requestId' | 'operation' | 'transport'> {

@@ -4,14 +4,6 @@ import type { Random } from '@lockstep/seal/random';
 import { toErrorLogFields, type Logger } from '../log.ts';
 import { version } from '../../version.ts';
 import { outboundFetch } from '../../outbound-fetch.ts';
-import {
-  traceCollectorResponseBytesMax,
-  traceBatchDelayMs,
-  traceFailureLogIntervalMs,
-  traceBatchSizeMax,
-  traceExportTimeoutMs,
-  queuedTracesMax,
-} from './limits.ts';
 import { type OtlpAttributes, encodeOtlpTraces } from './otlp.ts';
 import {
   beginTrace,
@@ -20,6 +12,19 @@ import {
   type TracedRequest,
   type TraceableRequest,
 } from './request-trace.ts';
+
+/** Maximum traces queued for export, at a few hundred bytes each. Further traces are dropped and counted. */
+export const queuedTracesMax = 4_096;
+/** Maximum traces per batch. Encoding takes under a millisecond, so it does not delay heartbeats. */
+const traceBatchSizeMax = 128;
+/** Time to wait for more traces before sending a partial batch. */
+const traceBatchDelayMs = 1_000;
+/** Timeout of an export request. This is OpenTelemetry's default. */
+const traceExportTimeoutMs = 10_000;
+/** Maximum size of a collector's response. The body is ignored. */
+const traceCollectorResponseBytesMax = 64 * 1024;
+/** Minimum interval between log lines about failed exports. */
+const traceFailureLogIntervalMs = 60_000;
 
 export interface TracesConfig extends TraceSampling {
   /** The collector's full URL, including `/v1/traces`. */

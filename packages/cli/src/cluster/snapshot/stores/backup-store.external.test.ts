@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { uploadPartBytes } from './limits.ts';
+import { uploadPartBytes } from './s3-store.ts';
 import { type BackupSeries, formatBackupName } from './backup-file-name.ts';
 import type { BackupStore } from './backup-store.ts';
 import { listBackups, markBackupVerified, pruneBackups, selectBackupsToPrune } from './retention.ts';

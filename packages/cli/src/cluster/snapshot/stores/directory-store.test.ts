@@ -2,8 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { writeBackupFile } from './directory-store.ts';
-import { backupSpaceCheckIntervalBytes } from './limits.ts';
+import { writeBackupFile, backupSpaceCheckIntervalBytes } from './directory-store.ts';
 
 test('abandons a backup that would leave too little free space, and deletes its partial file', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-directory-store-'));

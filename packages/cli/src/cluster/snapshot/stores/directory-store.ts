@@ -4,12 +4,15 @@ import { dirname, join } from 'node:path';
 import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import { isBackupFileOf } from './backup-file-name.ts';
 import type { BackupFile, BackupStore } from './backup-store.ts';
-import { backupFreeBytesMin, backupSpaceCheckIntervalBytes } from './limits.ts';
+import { backupFreeBytesMin } from './limits.ts';
 import {
   partialFileSuffix,
   writeNewFileAtomically,
   type ChunkSink,
 } from '@lockstep/storage/snapshot-archive/write-new-file';
+
+/** Bytes of a backup file between checks of the free space. */
+export const backupSpaceCheckIntervalBytes: number = 4 * 1024 * 1024;
 
 export function createDirectoryBackupStore(folder: string): BackupStore {
   return {

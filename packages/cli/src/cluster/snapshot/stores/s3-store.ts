@@ -4,17 +4,27 @@ import { buildClientConfig, limitResponses } from '@lockstep/aws-api/client-conf
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { loadOptionalPackage } from '@lockstep/contract/optional-package';
-import {
-  backupFilesMax,
-  s3ConnectTimeoutMs,
-  s3IdleTimeoutMs,
-  uploadPartBytes,
-  uploadPartsMax,
-  s3ResponseBytesMax,
-} from './limits.ts';
 import { isBackupFileOf } from './backup-file-name.ts';
 import type { BackupFile, BackupStore } from './backup-store.ts';
 import type { ChunkSink } from '@lockstep/storage/snapshot-archive/write-new-file';
+
+/**
+ * Size of one multipart upload part, which is buffered in memory. S3 allows 10,000 parts, each at least 5 MiB except
+ * the last.
+ */
+export const uploadPartBytes: number = 16 * 1024 * 1024;
+const uploadPartsMax = 10_000;
+/**
+ * Maximum number of files listed from a backup store. Each backup has at most two: the snapshot and its verification
+ * marker.
+ */
+const backupFilesMax = 20_000;
+/** Timeout for connecting to an S3 server. */
+const s3ConnectTimeoutMs = 10_000;
+/** Timeout for an idle S3 connection. */
+const s3IdleTimeoutMs = 120_000;
+/** Maximum size of an S3 response other than an object. A page of a listing has 1,000 keys of up to 1 KiB. */
+const s3ResponseBytesMax = 4 * 1024 * 1024;
 
 /**
  * S3 connection options. Omitted values come from the AWS SDK's defaults: the environment, a profile, or the instance

@@ -1,11 +1,7 @@
 // Finds out, before a service is written, what it derives and whether the server will refuse it.
 import type { ServicePlace } from '@lockstep/reports/service-reports';
 import { isJsonObject } from '@lockstep/contract/json';
-import {
-  hostServicesPerNamespaceMax,
-  servicesPerHostGroupMax,
-  servicesPerNamespaceMax,
-} from '@lockstep/service/limits';
+import { servicesPerHostGroupMax, servicesPerNamespaceMax } from '@lockstep/service/limits';
 import { getLoginMount } from '@lockstep/service/places';
 import { spiffeMount } from '@lockstep/service/names';
 import type { ParsedService } from '@lockstep/service/parse-definition';
@@ -21,6 +17,9 @@ import { withSourceLocation } from '../source-location.ts';
 import { getNestedObject } from '../writable-paths.ts';
 import { type DeclaredService, findKeyPlace, isDeclaredService, listNamedPkiRoles } from './declared-service.ts';
 import { createServicePredictor, type ServiceOutcome } from './predict-services.ts';
+
+/** Maximum services on hosts in a namespace, which is the number of roles in a SPIFFE auth mount. */
+const hostServicesPerNamespaceMax = 1_000;
 
 type Session = Pick<CommandSession, 'api' | 'terminal'>;
 type ServiceStep = PlanStep & { readonly declared: DeclaredService };

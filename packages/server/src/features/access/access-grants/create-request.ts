@@ -20,16 +20,26 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { satisfiesGroupMfa } from '../../../request/access-grants/access-grants.ts';
 import { getTenantId } from '../../../request/scope.ts';
 import { buildChange, openIndexPrefix, parseIndexKey } from './changes.ts';
-import {
-  openPerEntityMax,
-  openPerTenantMax,
-  pendingMsMax,
-  reasonLengthMax,
-  reservedPerChildMax,
-  storedPerEntityMax,
-} from './limits.ts';
+import { reasonLengthMax } from './limits.ts';
 import { createDenial, findLoginObstacle, listSatisfiedEntries, type Party } from './party.ts';
 import { formatRequest, isFinished, toCurrent } from './read-requests.ts';
+
+/** Time after which a request without a decision lapses. */
+const pendingMsMax = 86_400_000;
+/** Maximum pending and active requests of an entity. Each of its API requests checks the active ones. */
+const openPerEntityMax = 10;
+/**
+ * Maximum stored requests of an entity. A new one replaces the oldest that is finished, preferably one that gave no
+ * access.
+ */
+const storedPerEntityMax = 100;
+/**
+ * Approximate maximum of open requests in a top-level namespace, because the leader checks all.
+ * Emergencies have twice the room.
+ */
+const openPerTenantMax = 1_000;
+/** Open requests up to which a full tenant's child, with its descendants, can still start emergencies. */
+const reservedPerChildMax = 100;
 
 export const requestFields = refuseNulls({
   group: textField({ description: 'Name of the group', required: true, max: 512 }),

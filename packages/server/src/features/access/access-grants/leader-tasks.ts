@@ -24,7 +24,16 @@ import {
   revokingIndexPrefix,
   toEnded,
 } from './changes.ts';
-import { keysPerBatchMax, pauseFactor, pauseMsMax } from './limits.ts';
+
+/** Maximum index entries that one transaction removes. */
+const keysPerBatchMax = 256;
+/** The leader pauses this many times as long as a round took, so that each task takes about a tenth of its time. */
+const pauseFactor = 9;
+/**
+ * Maximum pause, except before the retry of a failed scan. A round may have been slow only because it waited for a
+ * database or the log.
+ */
+const pauseMsMax = 10_000;
 
 export function createAccessGrantTasks(runtime: Runtime): readonly LeaderTask[] {
   const createTask = (name: string, prefix: string, work: typeof recordEnds): LeaderTask => {

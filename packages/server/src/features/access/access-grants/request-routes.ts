@@ -11,9 +11,12 @@ import { durationField, integerField, refuseNull, textField } from '@lockstep/co
 import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { buildChange, toEnded } from './changes.ts';
 import { createRequest, requestFields, requireReadableReason } from './create-request.ts';
-import { reasonLengthMax, requestsPerPageMax } from './limits.ts';
+import { reasonLengthMax } from './limits.ts';
 import { createDenial, findReviewObstacle, mayEnd, type Party, requireParty } from './party.ts';
 import { awaitsDecision, formatRequest, listRequests, requireRequest, toCurrent } from './read-requests.ts';
+
+/** Maximum requests in one response. */
+const requestsPerPageMax = 1_000;
 
 const route = createRouteFactory<IdentityFact>();
 const idFields = { id: textField({ description: 'ID of the access request', required: true, max: 64 }) };

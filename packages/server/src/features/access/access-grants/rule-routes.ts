@@ -12,8 +12,12 @@ import { listPageFields, slicePage } from '@lockstep/contract/list-page';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { getCallScope, getRoutingState } from '../../../request/scope.ts';
-import { groupsPerListMax, ttlSecondsMax } from './limits.ts';
 import { findAuthMountName, scanAccessRules } from '../../../request/access-grants/access-rules.ts';
+
+/** Maximum `max_ttl` of a rule. Longer access should be a standing membership, which a cluster file shows. */
+const ttlSecondsMax = 30 * 86_400;
+/** Maximum groups in each list of a rule. */
+const groupsPerListMax = 32;
 
 const route = createRouteFactory<IdentityFact>();
 const path = 'access-rules/:name';

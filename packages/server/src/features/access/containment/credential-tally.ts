@@ -6,7 +6,11 @@ import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { isWithin, type Scope } from '../../../request/scope.ts';
 import { type Credential, findLoginPrincipal, isCa } from '../../../background/credential-scans.ts';
 import { countNames, createHoldings, formatHolding, type Holdings } from '../inventory/holdings.ts';
-import { credentialsListedMax, listedNameLengthMax } from './limits.ts';
+
+/** Maximum credentials of each kind that a status lists. */
+const credentialsListedMax = 20;
+/** Maximum length of a listed credential's name. All listed names must fit in one fact. */
+const listedNameLengthMax = 512;
 
 /** Collects the credentials of one containment during a scan or a dry run. */
 export class CredentialTally {

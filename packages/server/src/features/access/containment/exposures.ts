@@ -17,8 +17,16 @@ import { getScanState, scanScopes } from '../../../background/credential-scans.t
 import { describeUntraced, ReadCarrier } from '../inventory/uses/carried-reads.ts';
 import { type MemberFlush, readEvidence } from '../inventory/uses/evidence.ts';
 import { iterateCallers, iterateDetachedUses, iterateUsesOfCaller, type Use } from '../inventory/uses/read-uses.ts';
-import { exposuresMax, gapsListedMax, listingDeadlineFraction } from './limits.ts';
 import { type CallerSearch, findLinkedCallers, iterateLogins, type LinkedCallers } from './linked-callers.ts';
+
+/** Maximum items in all lists of a containment. Each status request holds and sorts them. */
+const exposuresMax = 10_000;
+/**
+ * The part of a request's remaining time for reading the record of uses, so that a large record cannot fail a status.
+ */
+const listingDeadlineFraction = 0.5;
+/** Maximum periods without a record that a status names. `lockstep access` lists more. */
+const gapsListedMax = 5;
 
 /** A secret that the principal read, a credential that Lockstep cannot revoke, a change, or another entity. */
 export interface Exposed {

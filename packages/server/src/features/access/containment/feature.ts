@@ -16,13 +16,15 @@ import { expirySweepIntervalMs } from '../../../limits.ts';
 import { findContainmentScope, toFactRecord, getStore, isMissing } from './store.ts';
 import { isNewRetirement } from '@lockstep/auth/token/containment/retirements';
 import { inventoryFeature } from '../inventory/feature.ts';
-import { archiveIntervalMs } from './limits.ts';
 import { archiveContainments } from './room.ts';
 import { toRetirement } from './retire.ts';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import type { RecordReader } from '../../../request/record-rules.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
+
+/** Interval between the leader's searches for containments to archive. */
+const archiveIntervalMs = 600_000;
 
 export const containmentFeature: Feature = {
   records: [

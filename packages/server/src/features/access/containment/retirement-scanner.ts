@@ -17,9 +17,12 @@ import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { recordInBatches } from '../../../background/batches.ts';
 import type { Credential } from '../../../background/credential-scans.ts';
 import { writeLoggedRetirements } from './logged-blocks.ts';
-import { recordsPerBatchMax, rescanPauseFactor, retirementScanBudget } from './limits.ts';
+import { recordsPerBatchMax, rescanPauseFactor } from './limits.ts';
 import { revokeMatching } from './revoke-matching.ts';
 import { getStore, toFactRecord } from './store.ts';
+
+/** Scans for retirements take at most this fraction of the leader's time. Unused time accumulates for `windowMs`. */
+const retirementScanBudget = { fraction: 0.05, windowMs: 600_000 } as const;
 
 /**
  * Revokes the credentials of retired principals, and deletes their expired blocks.

@@ -9,8 +9,13 @@ import { internalMountId } from '@lockstep/storage/mounts';
 import { listTimeGaps, sumTimeGaps } from '../../../apply/cluster-time.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
-import { blocksReservedForRootTokens, containmentLimits } from './limits.ts';
+import { containmentLimits } from './limits.ts';
 import { countRoom, getStore, scanContainments, toFactRecord } from './store.ts';
+
+/**
+ * Room that only a root token can use, so that a thief with `sudo` in the root namespace cannot prevent a containment.
+ */
+const blocksReservedForRootTokens = 1_000;
 
 /** @throws {LockstepError} `failed-precondition` unless the caller may add `count` blocks for a tenant. */
 export function requireRoomForBlocks(runtime: Runtime, call: Call, tenant: string, count: number): void {

@@ -15,11 +15,15 @@ import type { FlushMembers } from '../inventory/uses/evidence.ts';
 import { listUnwrittenContainments } from './logged-blocks.ts';
 import { contain, previewContainment } from './contain.ts';
 import { type ContainmentAction, requireContainment } from './find-containment.ts';
-import { pageSizeMax, reasonLengthMax } from './limits.ts';
 import { release } from './release.ts';
 import { formatContainment, type ListDependencies, readStatus } from './status.ts';
 import { scanContainments } from './store.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
+
+/** Maximum items or containments in one page. */
+const pageSizeMax = 1_000;
+/** Maximum length of a reason, which the containment stores. */
+const reasonLengthMax = 256;
 
 const route = createRouteFactory<TokenFact>();
 const common = {

@@ -15,7 +15,10 @@ import type { FactRecord } from '../../../apply/transaction.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { findScope, type Scope } from '../../../request/scope.ts';
 import { getScanState } from '../../../background/credential-scans.ts';
-import { containmentLimits, shareMax } from './limits.ts';
+import { containmentLimits } from './limits.ts';
+
+/** The fraction that a tenant or team may use of the room that the others leave. None can therefore use all of it. */
+const shareMax = 2 / 3;
 
 /** Returns the token store, without tracking its reads. */
 export const getStore = (runtime: Pick<StateReader, 'state'>): ReadableState =>

@@ -6,10 +6,13 @@ import { clearUnsavedUses, markUnsavedUses } from '../../../disk/unsaved-uses-fi
 import { createAccessReportRoutes } from './reports/routes.ts';
 import { defineMemberFlush } from './uses/flush-members.ts';
 import { expirySweepIntervalMs, expirySweepTimeoutMs } from '../../../limits.ts';
-import { lastUseFlushTimeoutMs, useCollectIntervalMs } from '../../../apply/inventory/limits.ts';
+import { lastUseFlushTimeoutMs } from '../../../apply/inventory/limits.ts';
 import { toErrorLogFields } from '../../../telemetry/log.ts';
 import { mountEdges } from './graph/mount-edges.ts';
 import { roleEntityEdges } from './graph/role-edges.ts';
+
+/** Interval at which the main thread collects the uses of its workers. */
+const useCollectIntervalMs = 1_000;
 
 export const inventoryFeature: Feature<{ readonly useWriter: UseWriter; readonly flushMembers: FlushMembers }> = {
   records: [{ mount: 'uses', afterRestore: 'reverted', afterPromotion: 'ignored', afterNamespaceDeletion: 'kept' }],

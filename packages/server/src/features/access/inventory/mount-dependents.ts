@@ -14,8 +14,10 @@ import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { AccessGraph } from './graph/access-graph.ts';
 import { findNodeMount, listDependents } from './graph/dependents.ts';
-import { dependentsPerWarningMax } from './reports/limits.ts';
 import { Visibility } from './reports/visibility.ts';
+
+/** Maximum number of dependents that the response to a change of a mount names. It counts the rest. */
+const dependentsPerWarningMax = 20;
 
 /** Makes the system engine warn about the dependents of a mount. As in Vault, no dependent prevents the change. */
 export function withMountDependents(runtime: Runtime, system: Engine): Engine {

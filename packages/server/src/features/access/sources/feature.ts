@@ -7,7 +7,10 @@ import type { Feature } from '../../feature.ts';
 import { ChangedSourceScanner } from './scan-changed-sources.ts';
 import { createLeaseSweep } from './sweep-leases.ts';
 import { createTokenSweep } from './sweep-tokens.ts';
-import { sweepPauseFactor, sweepPauseMsMax } from './limits.ts';
+import { sweepPauseFactor } from './limits.ts';
+
+/** A round can also be slow because it has waited for a quorum. */
+const sweepPauseMsMax = 5_000;
 
 export const sourcesFeature: Feature = {
   records: [],

@@ -6,7 +6,7 @@ import { tryRecordInBatches } from '../../../background/batches.ts';
 import { type ScanCall, scanLeases, scanScopes, scanTokens } from '../../../background/credential-scans.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { findScope, type Scope } from '../../../request/scope.ts';
-import { namespacesPerRoundMax, revocationsPerBatchMax, scanPauseFactor } from './limits.ts';
+import { revocationsPerBatchMax, scanPauseFactor } from './limits.ts';
 import {
   buildLeaseRevocation,
   buildTokenRevocation,
@@ -14,6 +14,9 @@ import {
   type Revocation,
   type SourceRuntime,
 } from './revocations.ts';
+
+/** Maximum namespaces that one round scans. */
+const namespacesPerRoundMax = 64;
 
 /** Scans each namespace that apply has marked, with its descendants, and then removes the mark. */
 export class ChangedSourceScanner {

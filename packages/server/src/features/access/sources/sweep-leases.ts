@@ -7,8 +7,10 @@ import { filterYielding } from '@lockstep/contract/work-budget';
 import { getScanState } from '../../../background/credential-scans.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { findScope, type Scope } from '../../../request/scope.ts';
-import { leasesPerSweepMax } from './limits.ts';
 import { buildLeaseRevocation, recordRevocations, type SourceRuntime } from './revocations.ts';
+
+/** Maximum leases and namespaces that one round of the continuous check reads. */
+const leasesPerSweepMax = 256;
 
 interface LeaseName {
   readonly scope: Scope;

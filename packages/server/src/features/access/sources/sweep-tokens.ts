@@ -3,8 +3,10 @@ import { readTokenRecord } from '@lockstep/auth/token/lookup';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../../apply/transaction.ts';
-import { tokensPerSweepMax } from './limits.ts';
 import { buildTokenRevocation, recordRevocations, type SourceRuntime } from './revocations.ts';
+
+/** Maximum tokens that one round of the continuous check reads. */
+const tokensPerSweepMax = 256;
 
 /**
  * Returns a task that checks all tokens in turn. It finds the ends that mark no namespace: a revoked certificate, a

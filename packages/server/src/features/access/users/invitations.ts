@@ -27,9 +27,16 @@ import { findValidTokenById, resolvePermissions } from '../../../request/authori
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { requireUncontained } from '../containment/retire.ts';
-import { invitationsPerPageMax, invitationTtlSecondsMax, resetFactVersion, userTokenTtl } from './limits.ts';
+import { invitationsPerPageMax } from './limits.ts';
 import { isReset, requireResettable, resetPassword } from './reset-password.ts';
 import { listIdentityPaths, openUser, requireAuthority, type UserRequests } from './user-requests.ts';
+
+/** Maximum lifetime of an invitation, because copies of it remain in chats and mailboxes. */
+const invitationTtlSecondsMax = 604_800;
+/** Lifetime of an invited user's tokens, including renewals: one working day. */
+const userTokenTtl = '8h';
+/** The fact version that added `UserInvitation.userVersion`. */
+const resetFactVersion = 14;
 
 type Terms = Pick<UserInvitation, 'name' | 'groups' | 'policies'>;
 

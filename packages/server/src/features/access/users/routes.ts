@@ -11,8 +11,13 @@ import type { ConsensusNode } from '@lockstep/core/node';
 import { listInvitationMembers } from '../../../request/proven-members.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { acceptInvitation, inviteToReset, inviteUser, listInvitations } from './invitations.ts';
-import { invitationGrantsMax, invitationsPerPageMax, invitationTtlSecondsDefault } from './limits.ts';
+import { invitationsPerPageMax } from './limits.ts';
 import { removeUser } from './remove-user.ts';
+
+/** Default lifetime of an invitation, which lets a colleague accept it on the next day. */
+const invitationTtlSecondsDefault = 86_400;
+/** Maximum groups, and maximum policies, in an invitation. Each needs a check of the author's policies. */
+const invitationGrantsMax = 32;
 
 const route = createRouteFactory<IdentityFact>();
 const name = lowerCaseField(usernameField);

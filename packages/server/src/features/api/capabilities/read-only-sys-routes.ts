@@ -6,9 +6,11 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { accessorPrefix } from '@lockstep/auth/token/keys';
-import { keysPerUsageCountBatch } from '../../../limits.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { type Scope, getCallScope } from '../../../request/scope.ts';
+
+/** Number of storage keys that `sys/internal/counters` reads before it yields to other requests. */
+const keysPerUsageCountBatch = 1_000;
 
 const route = createBuiltInRouteFactory<never>();
 

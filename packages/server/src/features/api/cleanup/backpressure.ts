@@ -4,12 +4,15 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { getSiblingMounts, internalMountId } from '@lockstep/storage/mounts';
 import { hostFacts, type IssuanceLimitSet } from '../../../apply/facts.generated.ts';
 import { isTokenIssuanceGroup, listIssuanceLimits } from '../../../apply/issuance-limits.ts';
-import { expiryLagMsMax, expirySweepTimeoutMs } from '../../../limits.ts';
+import { expirySweepTimeoutMs } from '../../../limits.ts';
 import type { LogWriter, StateReader } from '../../../request/runtime-interfaces.ts';
 import { findMountedEngine } from '../../../request/routing/resolve-mount.ts';
 import { findScope } from '../../../request/scope.ts';
 import type { Logger } from '../../../telemetry/log.ts';
 import { type BatchWriter, recordInBatches } from '../../../background/batches.ts';
+
+/** Delay of expiry above which issuance is limited to the removal rate. Long enough to absorb a burst or a failover. */
+const expiryLagMsMax = 60_000;
 
 /** Called after expired credentials of one issuance group were removed, the oldest `lagMs` after it was due. */
 export type RemovalListener = (group: string, count: number, lagMs: number) => void;

@@ -9,12 +9,15 @@ import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { type HostFact, hostFacts } from '../../../apply/facts.generated.ts';
 import type { Scope } from '../../../request/scope.ts';
 import type { TransactionExpectation, FactRecord } from '../../../apply/transaction.ts';
-import { keysPerExpirySweepMax, mountsPurgedPerCleanupMax } from '../../../limits.ts';
+import { keysPerExpirySweepMax } from '../../../limits.ts';
 import { sweepRemountedLeases } from './sweep-moved.ts';
 import type { TokenCleanupCursor } from './sweep-token-dependents.ts';
 import { getJobRunTime, jobRetryStoragePrefix, jobRunTimeStoragePrefix } from '@lockstep/storage/schedule-index';
 import type { RecordReader } from '../../../request/record-rules.ts';
 import { fitBatch } from '../../../background/batches.ts';
+
+/** Maximum disabled mounts purged per cleanup round. */
+const mountsPurgedPerCleanupMax = 1;
 
 /** A batch of cleanup facts for one transaction, and their preconditions. */
 export interface ConditionalBatch extends CleanupBatch {

@@ -11,9 +11,12 @@ import {
 import type { MountRouter } from '../../../request/runtime-interfaces.ts';
 import { buildClosingBatch, buildPurgeBatch, toNamespaceFactRecord } from './delete-namespace.ts';
 import { findScope, getRecordScope } from '../../../request/scope.ts';
-import { keysPerExpirySweepMax, namespacesPerSweepMax } from '../../../limits.ts';
+import { keysPerExpirySweepMax } from '../../../limits.ts';
 import { fitBatch } from '../../../background/batches.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
+
+/** Maximum number of namespaces that one cleanup round visits. Their transactions share log entries. */
+const namespacesPerSweepMax = 32;
 
 interface NamespaceSweep {
   readonly cursor: SweepCursor;

@@ -7,12 +7,23 @@ import { clusterMounts, type NamespaceMounts, getNamespaceMounts, getSiblingMoun
 import { MountId, rootNamespace, splitMountId } from '@lockstep/contract/ids';
 import { namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
 import type { FactRecord } from '../../../apply/transaction.ts';
-import { keysPerExpirySweepMax, dependentsPrefetchedPerTokenMax, revokedTokensPerCleanupMax } from '../../../limits.ts';
+import { keysPerExpirySweepMax } from '../../../limits.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
 import { isNamespaceLive } from '../../../request/scope.ts';
 import { type BatchContext, type BatchWriter, fitBatch, tryRecordInBatches } from '../../../background/batches.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
+
+/**
+ * Maximum number of expired or revoked tokens processed per cleanup round. Cleanup deletes their child tokens, leases
+ * and cubbyholes.
+ */
+export const revokedTokensPerCleanupMax = 128;
+/**
+ * Maximum number of child tokens, leases or cubbyhole entries that cleanup first reads for each revoked token. It is
+ * small because a round reads many tokens at once, and discards what does not fit in its batch.
+ */
+const dependentsPrefetchedPerTokenMax = 16;
 
 type CleanupRuntime = Pick<StateReader, 'state' | 'factVersion'>;
 

@@ -4,7 +4,7 @@ import { rootNamespace } from '@lockstep/contract/ids';
 import type { LogWriter, StateReader, MountRouter } from '../../../request/runtime-interfaces.ts';
 import { getPausedPromotionMs } from '../../../apply/external-calls.ts';
 import { listExpiredIdempotencyKeys } from '../../../apply/idempotency.ts';
-import { keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../../limits.ts';
+import { keysPerExpirySweepMax } from '../../../limits.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { getTokenIssuanceGroup, listLapsedIssuanceLimits } from '../../../apply/issuance-limits.ts';
 import type { RemovalListener } from './backpressure.ts';
@@ -16,6 +16,9 @@ import { buildMountCleanupBatches, toHostFactRecord, type ConditionalBatch, type
 import { sweepNamespaces } from './sweep-namespaces.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { isConflict } from '../../../telemetry/job-failures.ts';
+
+/** Maximum number of tokens that one cleanup round checks for a revoked or expired ancestor. */
+const tokensScannedPerCleanupMax = 256;
 
 type SweepRuntime = LogWriter & MountRouter & Pick<Runtime, 'jobFailures'>;
 type Swept = { readonly keys: number; readonly isMore: boolean };

@@ -13,8 +13,12 @@ import { normalizeRequestPath } from '../../../request/routing/normalize-path.ts
 import { resolveRoute } from '../../../request/routing/resolve-request.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { type Comparison, compareValue } from './compare-value.ts';
-import { declaredNameLengthMax, declaredValuesMax } from './limits.ts';
 import { hashValue, unknownHash } from './value-hash.ts';
+
+/** Maximum number of hashes of one object. A plugin's registration has one for each of its versions. */
+const declaredValuesMax = 256;
+/** Maximum length of the name of a field, or of a plugin's version. It bounds the size of a record. */
+const declaredNameLengthMax = 256;
 
 const compareFields = refuseNulls({
   path: textField({ description: 'API path of the object, such as auth/ldap/config', required: true }),

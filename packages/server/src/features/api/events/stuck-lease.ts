@@ -5,7 +5,12 @@ import type { FactRecord } from '../../../apply/transaction.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { findMountedEngine } from '../../../request/routing/resolve-mount.ts';
 import { buildEventFacts } from '../../../apply/event-facts.ts';
-import { stuckLeaseFailureThreshold } from './limits.ts';
+
+/**
+ * Number of failed revocation attempts after which a `lease/stuck` event is published. A single transient failure
+ * should not raise an alert.
+ */
+const stuckLeaseFailureThreshold = 3;
 
 /**
  * Builds the `lease/stuck` event, once per lease. It omits the revocation error, because reading that requires sudo.

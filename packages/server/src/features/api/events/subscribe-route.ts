@@ -5,12 +5,15 @@ import { booleanField, type FieldValues, listField, textField } from '@lockstep/
 import { namespacePathLengthMax } from '@lockstep/engine-system/namespaces/limits';
 import type { ApiRequest } from '../../../request/api-request.ts';
 import { type EventPosition, formatEventPosition } from '../../../apply/event-history.ts';
-import { eventPathFilterLengthMax, eventTypeFilterLengthMax, eventNamespacePatternsMax } from './limits.ts';
+import { eventPathFilterLengthMax, eventTypeFilterLengthMax } from './limits.ts';
 import { parseEventPosition } from './published-event.ts';
 import type { Authorizer } from '../../../request/runtime-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute, type NodeCall, type NodeReply } from '../../../request/node-route.ts';
 import type { PendingWrites } from '../../../apply/pending-writes.ts';
 import type { Subscriptions } from './subscriptions.ts';
+
+/** Maximum number of namespace patterns in a subscription. Each event of a descendant is matched against them. */
+const eventNamespacePatternsMax = 32;
 
 interface SubscribeContext {
   readonly runtime: Authorizer;

@@ -1,7 +1,14 @@
 import { decodeNamespaceId, type NamespaceId } from '@lockstep/contract/ids';
 import type { EventRecord } from '../../../apply/facts.generated.ts';
-import { indexedPathSegmentsMax, indexedPathsPerSubscriberMax } from './limits.ts';
 import { getEventDataPath } from './published-event.ts';
+
+/**
+ * Maximum paths under which a subscriber is indexed, which bounds memory.
+ * With more, every event of its namespace wakes it.
+ */
+export const indexedPathsPerSubscriberMax = 512;
+/** Leading segments of a path that the index of subscribers compares, which bounds the lookups for an event. */
+export const indexedPathSegmentsMax = 8;
 
 /**
  * The events that a subscriber might receive: those at or below `paths` in one namespace, or all.

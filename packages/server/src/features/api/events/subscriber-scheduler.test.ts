@@ -2,7 +2,7 @@ import { LogIndex, NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import type { EventRecord } from '../../../apply/facts.generated.ts';
 import { PendingWrites } from '../../../apply/pending-writes.ts';
-import { indexedPathSegmentsMax, indexedPathsPerSubscriberMax } from './limits.ts';
+import { indexedPathsPerSubscriberMax, indexedPathSegmentsMax } from './subscriber-index.ts';
 import type { EventInterest } from './subscriber-index.ts';
 import { SubscriberScheduler } from './subscriber-scheduler.ts';
 

@@ -1,8 +1,15 @@
 import { setImmediate } from 'node:timers/promises';
 import type { EventPosition } from '../../../apply/event-history.ts';
 import type { EventNotifier } from '../../../apply/event-notifier.ts';
-import { subscriberAuthCheckIntervalMs, subscribersPerTurnMax, subscriberWorkPerTurnMsMax } from './limits.ts';
+import { subscriberAuthCheckIntervalMs } from './limits.ts';
 import { SubscriberIndex } from './subscriber-index.ts';
+
+/**
+ * Time that all subscribers together may work in one turn of the event loop, which they share with Raft and requests.
+ */
+const subscriberWorkPerTurnMsMax = 2;
+/** Maximum subscribers that work in one turn. Each may exceed its time by one authorization check and one event. */
+const subscribersPerTurnMax = 16;
 
 /** A subscriber's permission to work in the current turn of the event loop. */
 export interface TimeSlice {

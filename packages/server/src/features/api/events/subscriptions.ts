@@ -17,19 +17,26 @@ import {
 import type { EventInterest } from './subscriber-index.ts';
 import { SubscriberScheduler, type TimeSlice } from './subscriber-scheduler.ts';
 import { type SubscriberPermissions, SubscriptionAuthorizer } from './subscription-authorizer.ts';
-import {
-  subscriberAuthCheckIntervalMs,
-  subscriberAuthCheckTimeoutMs,
-  eventSubscriptionsPerNodeMax,
-  subscriptionsPerClientMax,
-  subscriptionsPerTenantMax,
-  subscriptionsPerTokenMax,
-  subscriptionsReservedForRoot,
-} from './limits.ts';
+import { subscriberAuthCheckIntervalMs, eventSubscriptionsPerNodeMax } from './limits.ts';
 import { getEventDataPath, toPublishedEvent } from './published-event.ts';
 import type { PublishedEvent, Subscription } from '../../../request/subscription.ts';
 import { type MaybeScopedRequest, type Scope, findScope, findTenantId, isWithin } from '../../../request/scope.ts';
 import type { UseObserver } from '../../../request/inventory/use-recorder.ts';
+
+/** Maximum subscriptions per token on one node. Clients that share a token and need more can connect to other nodes. */
+export const subscriptionsPerTokenMax = 32;
+/**
+ * Maximum subscriptions per client. Tokens count as one client if they share an entity or, without an entity, an
+ * ancestor token. Creating more tokens therefore does not bypass the limit.
+ * The agents of a fleet often share one entity.
+ */
+export const subscriptionsPerClientMax = 1_024;
+/** Maximum subscriptions of a top-level namespace and its descendants on one node, counted by the token's namespace. */
+export const subscriptionsPerTenantMax = 512;
+/** Subscriptions per node that only tokens of the root namespace may use. */
+const subscriptionsReservedForRoot = 256;
+/** Time that an authorization check waits for a quorum before the subscriber is disconnected. */
+const subscriberAuthCheckTimeoutMs = 10_000;
 
 /** Selects the events that a subscriber receives. */
 export interface EventFilter {

@@ -14,10 +14,13 @@ import type { ExternalSignRequest } from '../../../request/runtime-features.ts';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
 import type { Logger } from '../../../telemetry/log.ts';
 import type { Metrics } from '../../../telemetry/metrics/metrics.ts';
-import { rsaBitsMin, signTimeoutMs } from './limits.ts';
 import { toSettings } from './settings.ts';
 import type { Connection, SignRequest } from './signers/signer-plugin.ts';
 import { getSignerPlugin } from './signers/signer-plugins.ts';
+
+/** Timeout for one signature, including the wait for earlier ones. */
+const signTimeoutMs = 10_000;
+const rsaBitsMin = 2048;
 
 export interface ExternalSignerOptions {
   readonly config: {

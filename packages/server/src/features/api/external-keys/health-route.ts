@@ -9,9 +9,12 @@ import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import { getTenantId } from '../../../request/scope.ts';
 import { formatFailedNode } from '../../../background/member-queries.ts';
 import type { ConfigUse, ExternalSigner } from './external-signer.ts';
-import { checkQueryTimeoutMs, checkTimeoutMs, healthCacheMs } from './limits.ts';
+import { checkQueryTimeoutMs, checkTimeoutMs } from './limits.ts';
 import { listConfigNames, listGrants } from './records.ts';
 import type { Members } from './verify-write.ts';
+
+/** A node repeats its last health check for this long, so that requests cannot cause unbounded signatures. */
+const healthCacheMs = 5_000;
 
 /** The error of each key that cannot sign or is unsuitable, by `CONFIG:KEY`. */
 type Failures = readonly (readonly [reference: string, error: string])[];

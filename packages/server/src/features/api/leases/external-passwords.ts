@@ -9,17 +9,17 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import {
-  passwordTestsInFlightMax,
-  passwordTestsPerNamespaceMax,
-  passwordTestsTimeoutMs,
-  requestDeadlineMs,
-} from '../../../limits.ts';
+import { passwordTestsTimeoutMs, requestDeadlineMs } from '../../../limits.ts';
 import { runEffectSteps } from '../../../request/effect-steps.ts';
 import type { Carryover } from '../../../request/record-rules.ts';
 import { findEngineForScheduledJob } from '../../../request/routing/resolve-mount.ts';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
 import { findScope, isNamespaceLive, rootScope } from '../../../request/scope.ts';
+
+/** Maximum concurrent test logins after a restore. */
+const passwordTestsInFlightMax = 64;
+/** Maximum of those for one namespace, which stays far below a database's limit of connections. */
+const passwordTestsPerNamespaceMax = 8;
 
 /** Maximum paths in a warning, and warnings about rejected passwords. */
 const namedPathsMax = 20;

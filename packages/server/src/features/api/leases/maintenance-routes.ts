@@ -10,11 +10,14 @@ import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, hostFacts } from '../../../apply/facts.generated.ts';
 import { jobRetryStoragePrefix, listDueJobs } from '@lockstep/storage/schedule-index';
-import { failingMountsPerListMax, leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../../limits.ts';
+import { leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../../limits.ts';
 import type { EngineRunner, StateReader } from '../../../request/runtime-interfaces.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import { type Scope, findScope, getCallScope } from '../../../request/scope.ts';
 import { checkExternalPasswords } from './external-passwords.ts';
+
+/** Maximum mounts with failed jobs that one search for irrevocable leases visits. Each costs one read. */
+const failingMountsPerListMax = 10_000;
 
 const route = createBuiltInRouteFactory<LeaseFact>();
 

@@ -7,9 +7,15 @@ import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-tab
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { getLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
-import { listedTokensMax, requestDeadlineMs, keysPerExpirySweepMax } from '../../../limits.ts';
+import { requestDeadlineMs, keysPerExpirySweepMax } from '../../../limits.ts';
 import type { LogWriter, StateReader } from '../../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../../request/scope.ts';
+
+/**
+ * Maximum tokens per mount scanned to list leases. Beyond it the request fails, because a truncated list would look
+ * complete.
+ */
+const listedTokensMax = 100_000;
 
 // As in Vault, every expiring token has a lease. The lease id is the path that issued the token, followed by a keyed
 // hash of the token. The hash cannot be used to authenticate.

@@ -7,8 +7,11 @@ import { findMountById } from '@lockstep/engine-system/mount-table';
 import { getSiblingMounts } from '@lockstep/storage/mounts';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../../apply/external-calls.ts';
 import { sweepMountBeingDisabled } from '../cleanup/sweep-dependents.ts';
-import { requestDeadlineMs, unmountPollIntervalMs, unmountWaitMs } from '../../../limits.ts';
+import { requestDeadlineMs, unmountWaitMs } from '../../../limits.ts';
 import type { LogWriter, StateReader } from '../../../request/runtime-interfaces.ts';
+
+/** Polling interval while an unmount waits for lease revocation. */
+const unmountPollIntervalMs = 100;
 
 /**
  * Revokes the tokens and leases of a mount that is being disabled, and waits until the mount is removed.

@@ -1,7 +1,9 @@
 import type { OutboundRequest } from '@lockstep/contract/outbound-request';
 import type { SourceVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import { outboundFetch } from '../../../outbound-fetch.ts';
-import { forwardedResponseBytesMax } from './limits.ts';
+
+/** Maximum size of a response from the Vault server being migrated from. Lists and CRLs can be several megabytes. */
+const forwardedResponseBytesMax = 16 * 1024 * 1024;
 
 /** Header that marks forwarded requests, to detect forwarding loops. */
 export const forwardedRequestHeader = 'x-lockstep-forwarded';

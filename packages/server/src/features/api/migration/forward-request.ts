@@ -19,7 +19,7 @@ import { findLocalPolicy } from './imported-policies.ts';
 import { rejectImportIntoSwitchedMount } from './mount-state.ts';
 import { recordForwardedWrite } from './journal.ts';
 import type { ForwardedRequestOrigin } from './forwarding-limiter.ts';
-import { migrationPollIntervalMs, writeAwaitingMigrationTimeoutMs } from './limits.ts';
+import { migrationPollIntervalMs } from './limits.ts';
 import { cleanUpAfterForwardedRevocation, rejectUnmountOfForwardedMount } from './revocation.ts';
 import {
   authorizeForwardedRequest,
@@ -30,6 +30,9 @@ import {
 import type { ForwardingLimitersAndCaches } from './forwarding.ts';
 import { rootScope } from '../../../request/scope.ts';
 import { unwrapPaths } from './token-bindings.ts';
+
+/** Maximum time a write waits for its mount's migration before it fails with a retryable error. */
+const writeAwaitingMigrationTimeoutMs = 20_000;
 
 /**
  * Header that disables forwarding for a request. The importer sends it to write to this cluster's copy of a forwarded

@@ -20,16 +20,14 @@ import { createExternalCallsPausedError } from '../../../apply/external-calls.ts
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import { migrationJournalRoutes, requireNoForwardedWritesSince } from './journal.ts';
-import {
-  forwardedMountsMax,
-  defaultForwardingTimeoutSeconds,
-  forwardingTimeoutSecondsMax,
-  migrationWritePauseSecondsDefault,
-  migrationWritePauseSecondsMax,
-} from './limits.ts';
+import { forwardedMountsMax, migrationWritePauseSecondsDefault, migrationWritePauseSecondsMax } from './limits.ts';
 import { buildRevertFacts, buildSwitchFacts } from './mount-state.ts';
 import { createForwardingStatusRoute, startUsageRecords } from './source-usage.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
+
+/** Default timeout for requests to the Vault server being migrated from. */
+const defaultForwardingTimeoutSeconds = 30;
+const forwardingTimeoutSecondsMax = 90;
 
 type Runtime = Pick<StateReader, 'areExternalCallsAllowed' | 'state'>;
 

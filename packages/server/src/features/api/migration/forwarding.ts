@@ -7,7 +7,6 @@ import type { ApiRequest } from '../../../request/api-request.ts';
 import { findValidToken } from '../../../request/authorize/authenticate.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import {
-  forwardedRequestsInFlightMax,
   writesAwaitingMigrationMax,
   unauthenticatedForwardedRequestsMax,
   unauthenticatedForwardingQueueMax,
@@ -17,6 +16,12 @@ import { SourceVaultTokenCache } from './source-vault-tokens.ts';
 import { SourceVaultUseRecorder } from './source-usage.ts';
 import { TokenCidrEnforcer } from './token-bindings.ts';
 import { findLocalPolicy, type LocalPolicy } from './imported-policies.ts';
+
+/**
+ * Maximum concurrent forwarded requests per node. Further requests are rejected, so a slow Vault cannot exhaust the
+ * node.
+ */
+const forwardedRequestsInFlightMax = 512;
 
 /** A node's in-memory forwarding state: concurrency limits and caches of the source Vault's tokens. */
 export class ForwardingLimitersAndCaches {

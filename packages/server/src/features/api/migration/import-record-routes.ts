@@ -6,11 +6,15 @@ import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.gene
 import { importRecordKey, importRecordPrefix, readImportRecord } from '@lockstep/engine-system/import-records';
 import type { LogWriter, StateReader } from '../../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../../request/scope.ts';
-import { importRecordsPerPageMax, importSourceLengthMax } from './limits.ts';
 import { isSwitchedByForwarding, readMountState } from './mount-state.ts';
 import { createStagingRoutes } from './staging-routes.ts';
 import { createTakeOverRoute, type InstanceWaiter } from './take-over-route.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
+
+/** Maximum import records in one response, about 100 KB. */
+const importRecordsPerPageMax = 500;
+/** Maximum length of a source Vault's ID in an import record: a cluster ID and a namespace path. */
+const importSourceLengthMax = 1_024;
 
 type Runtime = Pick<StateReader, 'state'>;
 

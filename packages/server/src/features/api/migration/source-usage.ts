@@ -22,8 +22,11 @@ import { createExternalCallsPausedError } from '../../../apply/external-calls.ts
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { LogWriter, StateReader } from '../../../request/runtime-interfaces.ts';
 import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
-import { listedSourceVaultUsesMax, sourceVaultUseIntervalMs } from './limits.ts';
+import { listedSourceVaultUsesMax } from './limits.ts';
 import { parseTokenLookupResponse } from './source-vault-tokens.ts';
+
+/** Minimum time between two records of the use of one forwarded mount, or of the source Vault's tokens. */
+const sourceVaultUseIntervalMs = 60_000;
 
 const startUse = { kind: 'start', mount: '', operation: '', remoteAddress: '' };
 

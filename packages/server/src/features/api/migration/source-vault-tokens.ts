@@ -9,15 +9,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { SourceVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import { createLruCache } from '@lockstep/net/lru-cache';
 import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
-import {
-  recentlyValidTokenTtlMs,
-  tokenLookupCacheTtlMs,
-  knownTokenLookupsInFlightMax,
-  queuedTokenLookupsMax,
-  unknownTokenLookupsInFlightMax,
-  unauthenticatedForwardingQueueMax,
-  cachedSourceVaultTokensMax,
-} from './limits.ts';
+import { unauthenticatedForwardingQueueMax, cachedSourceVaultTokensMax } from './limits.ts';
 import type { LocalPolicy } from './imported-policies.ts';
 import { ForwardingLimiter } from './forwarding-limiter.ts';
 import {
@@ -26,6 +18,18 @@ import {
   getStringField,
   sourceVaultTokenIdPrefix,
 } from '../../../request/authorize/source-vault-identity.ts';
+
+/** Maximum concurrent lookups of recently valid tokens. Unknown tokens have a separate limit. */
+const knownTokenLookupsInFlightMax = 64;
+const queuedTokenLookupsMax = 2_048;
+const unknownTokenLookupsInFlightMax = 32;
+/** Lifetime of a cached token lookup. A token that is revoked at the source Vault may still work here for this long. */
+const tokenLookupCacheTtlMs = 3_000;
+/**
+ * How long a token is remembered as valid after the source Vault accepts it. During this time, its client is exempt
+ * from the limits on unauthenticated clients.
+ */
+const recentlyValidTokenTtlMs = 10 * 60_000;
 
 interface CachedLookup {
   readonly token: SourceVaultToken | undefined;

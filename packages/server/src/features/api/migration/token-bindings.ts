@@ -6,8 +6,14 @@ import type { SourceVault } from '@lockstep/engine-system/forwarding/facts.gener
 import { createLruCache } from '@lockstep/net/lru-cache';
 import type { ApiRequest } from '../../../request/api-request.ts';
 import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
-import { tokenCidrCacheTtlMs, cachedSourceVaultTokensMax } from './limits.ts';
+import { cachedSourceVaultTokensMax } from './limits.ts';
 import { parseBoundCidrs, parsePolicyNames, parseTokenLookupResponse } from './source-vault-tokens.ts';
+
+/**
+ * How long a token's `bound_cidrs` are cached. Entries must expire, because a custom token id can be reused with
+ * different CIDRs.
+ */
+const tokenCidrCacheTtlMs = 60_000;
 
 /**
  * Paths that take a wrapping token. Such a token has no `bound_cidrs`, and `lookup-self` would consume its only use.

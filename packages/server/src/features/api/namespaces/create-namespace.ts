@@ -6,13 +6,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { generateUuid } from '@lockstep/contract/uuid';
-import {
-  namespaceDepthMax,
-  namespaceIdLength,
-  namespacePathLengthMax,
-  namespacesMax,
-  namespacesPerListMax,
-} from '@lockstep/engine-system/namespaces/limits';
+import { namespacePathLengthMax, namespacesPerListMax } from '@lockstep/engine-system/namespaces/limits';
 import { readCounter } from '@lockstep/contract/counter';
 import { readForwardedMounts } from '@lockstep/engine-system/forwarding/records';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
@@ -21,6 +15,13 @@ import { type Namespace, type NamespaceFact, namespaceCodec } from '@lockstep/en
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { formatNamespace } from './format-namespace.ts';
 import { getCallScope } from '../../../request/scope.ts';
+
+/** Maximum number of namespaces in a cluster. An idle namespace costs a few hundred bytes of disk. */
+const namespacesMax = 100_000;
+/** Maximum number of levels below the root namespace. A request reads one record for each level. */
+const namespaceDepthMax = 8;
+/** Length of a namespace id in alphanumeric characters (71 bits), so that an id is never generated twice. */
+const namespaceIdLength = 12;
 
 /** Creates a child of the call's namespace. It needs no other state: its built-in mounts start empty. */
 export function createNamespace(

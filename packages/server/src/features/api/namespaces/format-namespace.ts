@@ -1,7 +1,9 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import { fieldError } from '@lockstep/contract/errors';
-import { namespaceMetadataLengthMax } from '@lockstep/engine-system/namespaces/limits';
 import type { Namespace } from '@lockstep/engine-system/namespaces/facts.generated';
+
+/** Maximum total length of the keys and values of a namespace's custom metadata, which every list response includes. */
+const namespaceMetadataLengthMax = 4_096;
 
 type Metadata = Namespace['customMetadata'];
 

@@ -20,13 +20,15 @@ import {
   namespaceQuotaCodec,
 } from '@lockstep/engine-system/namespaces/facts.generated';
 import { namespaceAccessKey } from '@lockstep/engine-system/namespaces/keys';
-import { accessListLengthMax } from '@lockstep/engine-system/namespaces/limits';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { readUsage, resourceNames, resources } from '@lockstep/engine-system/namespaces/usage';
 import { parseAddressRule } from '@lockstep/net/address-rules';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { descendByPath } from '../../../request/routing/resolve-scope.ts';
 import { getCallScope, type Scope } from '../../../request/scope.ts';
+
+/** Maximum entries in each list of a namespace's access settings. Every outbound connection scans the addresses. */
+const accessListLengthMax = 256;
 
 const route = createRouteFactory<NamespaceFact>();
 

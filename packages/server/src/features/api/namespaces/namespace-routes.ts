@@ -9,7 +9,7 @@ import {
 import { listPageFields } from '@lockstep/contract/list-page';
 import { rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { allowInNamespaces, defineRoutes } from '@lockstep/contract/built-in-route';
-import { listedNamespaceMetadataLengthMax, namespacesPerListMax } from '@lockstep/engine-system/namespaces/limits';
+import { namespacesPerListMax } from '@lockstep/engine-system/namespaces/limits';
 import { requireNamespaceName } from '@lockstep/engine-system/namespaces/namespace-name';
 import { type Namespace, type NamespaceFact, namespaceFacts } from '@lockstep/engine-system/namespaces/facts.generated';
 import type { StateReader, TokenVerifier } from '../../../request/runtime-interfaces.ts';
@@ -19,6 +19,9 @@ import { formatMetadata, formatNamespace, getMetadataLength, parseNamespaceMetad
 import { accessRoutes, defaultQuotaRoutes, quotaRoutes } from './limit-routes.ts';
 import { lockRoutes, requireDeletionOverLock } from './lock-routes.ts';
 import { visibleNamespacesRoute } from './visible-namespaces.ts';
+
+/** Maximum total length of the custom metadata in one list response. */
+const listedNamespaceMetadataLengthMax = 8 * 1024 * 1024;
 
 const route = createRouteFactory<NamespaceFact>();
 const name = textField({ description: "Name of a direct child of the request's namespace", required: true });

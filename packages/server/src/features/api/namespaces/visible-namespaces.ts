@@ -26,7 +26,9 @@ import {
   resolveCurrentPermissions,
   type Permissions,
 } from '../../../request/authorize/authenticate.ts';
-import { groupLookupsPerNamespaceListMax } from '../../../limits.ts';
+
+/** Maximum number of keys that `sys/internal/ui/namespaces` reads to find the caller's groups in descendants. */
+const groupLookupsPerNamespaceListMax = 100_000;
 
 const route = createRouteFactory<NamespaceFact>();
 const truncationWarning = 'Not all namespaces were searched for your groups, so you may have access to others.';

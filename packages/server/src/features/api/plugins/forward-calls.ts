@@ -10,8 +10,16 @@ import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { callReachableMember, type MemberQueries, type MemberRefusal } from '../../../background/member-queries.ts';
 import { findTenant } from '../scheduler/find-tenant.ts';
 import { type InstanceAnswer, type InstanceCall, NotLeaderError } from './instance-calls.ts';
-import { forwardedCallsMax, forwardedCallsPerMountMax, leaderRetryDelayMs, leaderWaitMs } from './limits.ts';
+import { forwardedCallsMax, leaderRetryDelayMs } from './limits.ts';
 import type { PluginInstances } from './plugin-instances.ts';
+
+/**
+ * Maximum forwarded calls for one mount, so that a plugin that hangs leaves room for others.
+ * Its public paths count separately.
+ */
+const forwardedCallsPerMountMax = 10;
+/** Time for which a call waits for a leader. */
+const leaderWaitMs = 10_000;
 
 const topic = 'plugin-call';
 

@@ -16,14 +16,19 @@ import { requestDeadlineMs } from '../../../limits.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import { expectWithinQuotas } from '../../../request/quotas/namespace-quotas.ts';
 import { requireKeyReplicated, requireStandby } from '../../../request/standby/await-standby.ts';
-import {
-  chargedBytesPerWriteMin,
-  keysPerListRead,
-  storedBytesPerMountMax,
-  writtenBytesPerSecondMax,
-} from './limits.ts';
 import { findPluginMount } from './plugin-mount.ts';
 import { WalHold } from './wal-hold.ts';
+
+/** Maximum size of one mount's entries. The root namespace has no storage quota, so this bounds a plugin's flood. */
+const storedBytesPerMountMax = 256 * 1024 * 1024;
+/**
+ * Rate at which one instance may write, so that it cannot crowd other writes out of the log. It may burst for a second.
+ */
+const writtenBytesPerSecondMax = 4 * 1024 * 1024;
+/** Size that a write counts for at least, which limits an instance to 1,024 writes a second. */
+const chargedBytesPerWriteMin = 4_096;
+/** Number of keys per range read of a list. Other requests run between reads. */
+const keysPerListRead = 1_000;
 
 type StorageRuntime = LogWriter & { readonly estimateNowMs: (wallMs: number) => number };
 

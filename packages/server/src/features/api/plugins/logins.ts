@@ -18,7 +18,10 @@ import { pluginFacts } from '../../../apply/plugins/facts.generated.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { buildInternalRequest, type InstanceCaller, type InstanceRequest } from './instance-calls.ts';
 import { createRefusalError } from './leases.ts';
-import { issuedPayloadBytesMax, lockoutNameLengthMax } from './limits.ts';
+import { issuedPayloadBytesMax } from './limits.ts';
+
+/** Maximum length of the alias name under which failed logins are counted. */
+const lockoutNameLengthMax = 512;
 
 /** What a plugin gets back when its token is renewed. */
 interface LoginPayload {

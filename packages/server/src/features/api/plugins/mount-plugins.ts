@@ -13,9 +13,14 @@ import { requestDeadlineMs } from '../../../limits.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { findTenant } from '../scheduler/find-tenant.ts';
 import type { InstanceCaller } from './instance-calls.ts';
-import { pluginMountsMax, pluginMountsPerTenantMax, pluginMountsReservedForRoot } from './limits.ts';
+import { pluginMountsMax } from './limits.ts';
 import type { PluginCatalog } from './plugin-catalog.ts';
 import { findPluginMount, findStopReason, getFullPath, isPluginAllowed, type PluginMount } from './plugin-mount.ts';
+
+/** Maximum plugin mounts in a top-level namespace and its descendants. */
+const pluginMountsPerTenantMax = 30;
+/** Number of the cluster's plugin mounts that tenants must leave to the root namespace. */
+const pluginMountsReservedForRoot = 10;
 
 export interface PluginStarter {
   readonly runtime: StateReader;

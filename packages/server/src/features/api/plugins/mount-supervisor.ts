@@ -19,21 +19,30 @@ import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { type Logger, toErrorLogFields } from '../../../telemetry/log.ts';
 import { type BackendSettings, buildInternalRequest, type InstanceRequest, NotLeaderError } from './instance-calls.ts';
 import { InstanceStorage } from './instance-storage.ts';
-import {
-  clientRequestsInFlightMax,
-  deposedDrainMs,
-  idleRevocationInstanceMs,
-  leaderRetryDelayMs,
-  publicRequestsInFlightMax,
-  rememberedRevocationsMax,
-  rollbackIntervalMs,
-  upgradeDrainMs,
-} from './limits.ts';
+import { leaderRetryDelayMs } from './limits.ts';
 import { type BackendProcess, startBackend, tryBackend } from './open-backend.ts';
 import type { PluginCatalog } from './plugin-catalog.ts';
 import { handleOnInstance, type PluginInstance } from './plugin-instance.ts';
 import { findPluginMount, findStopReason, getFullPath, type PluginMount } from './plugin-mount.ts';
 import { createSystemView } from './system-view.ts';
+
+/** Requests in flight at which an instance refuses those without a token, so that they cannot keep out all others. */
+const publicRequestsInFlightMax = 48;
+/** Requests in flight at which an instance serves only revocations. A backend accepts 64 calls. */
+const clientRequestsInFlightMax = 60;
+/** Interval between `rollback` requests, as in Vault. */
+const rollbackIntervalMs = 60_000;
+/** Time for the requests in flight to finish before an upgrade stops their instance. New requests wait meanwhile. */
+const upgradeDrainMs = 15_000;
+/**
+ * Time for the requests in flight to finish before any other stop.
+ * Their writes fail once a successor has claimed the mount.
+ */
+const deposedDrainMs = 3_000;
+/** Time after which an instance that was started only for revocations is stopped. */
+const idleRevocationInstanceMs = 5_000;
+/** Revocations that an instance remembers. Each is needed only until the deletion of its lease is recorded. */
+const rememberedRevocationsMax = 2_000;
 
 export interface SupervisorOptions {
   readonly runtime: Runtime;

@@ -4,7 +4,9 @@ import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { Backend, BackendOptions } from '@lockstep/plugin-host/backend';
 import { pluginStartTimeoutMs } from '@lockstep/plugin-host/limits';
 import type { BackendSettings } from './instance-calls.ts';
-import { specialPathsLengthMax } from './limits.ts';
+
+/** Maximum total length of a plugin's special paths. Every request to the mount is compared with them. */
+const specialPathsLengthMax = 8_192;
 
 /** A backend in a process of its own, so that a plugin that crashes or hangs harms only one mount. */
 export interface BackendProcess {

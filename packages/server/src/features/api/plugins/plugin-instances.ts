@@ -7,12 +7,18 @@ import { listPluginMountIds } from '../../../apply/plugins/mount-index.ts';
 import { readScope } from '../../../request/scope.ts';
 import { findTenant } from '../scheduler/find-tenant.ts';
 import { type InstanceAnswer, type InstanceCall, NotLeaderError } from './instance-calls.ts';
-import { concurrentStartsMax, concurrentTrialsPerTenantMax } from './limits.ts';
 import { type InstanceStatus, MountSupervisor, type SupervisorOptions } from './mount-supervisor.ts';
 import { tryBackend } from './open-backend.ts';
 import { checkExistence, handleOnInstance } from './plugin-instance.ts';
 import type { PluginMount } from './plugin-mount.ts';
 import { createSystemView } from './system-view.ts';
+
+/**
+ * Maximum instances that the leader starts at once on its own, and maximum trial starts. A start hashes a large file.
+ */
+const concurrentStartsMax = 4;
+/** Maximum trial starts of one tenant. */
+const concurrentTrialsPerTenantMax = 2;
 
 /** The plugin instances that this node runs. Only the leader has any. */
 export class PluginInstances {

@@ -7,7 +7,6 @@ import { booleanField, type FieldValues, listField, textField } from '@lockstep/
 import type { JsonObject } from '@lockstep/contract/json';
 import { builtInPluginNames, checkPluginFile, isDatabasePlugin } from '@lockstep/engine-database/databases';
 import { type RegisteredPlugin, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
-import { pluginArgOrEnvVarLengthMax, pluginArgsOrEnvVarsMax, pluginsMax } from '@lockstep/engine-system/limits';
 import { verifyPluginFile } from '@lockstep/plugin-host/pinned-file';
 import { findPinnedVersion, isSamePlugin, readPlugins } from '@lockstep/engine-system/plugin-catalog';
 import { aliasField } from '@lockstep/contract/canonical';
@@ -19,7 +18,6 @@ import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { version as ownVersion } from '../../../version.ts';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { getCallScope } from '../../../request/scope.ts';
-import { typeDetectionLimits } from './limits.ts';
 import { createSystemView } from './system-view.ts';
 import { listPluginMounts } from './mount-plugins.ts';
 import { canonicalizeVersion, findUnsafeField, type PluginCatalog } from './plugin-catalog.ts';
@@ -27,6 +25,15 @@ import { getFullPath } from './plugin-mount.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 import { warnOfLeases } from './remaining-leases.ts';
 import { emptyStorage } from './open-backend.ts';
+
+/** Maximum plugin catalog entries, counting each version separately. The catalog is stored as one value. */
+const pluginsMax = 200;
+/** Maximum number of arguments, and of environment variables, per plugin. */
+const pluginArgsOrEnvVarsMax = 64;
+/** Maximum length of a plugin argument or environment variable. */
+const pluginArgOrEnvVarLengthMax = 4_096;
+/** Registrations without a type that a node runs and queues. Each starts the plugin's binary. */
+const typeDetectionLimits = { inFlightMax: 1, queuedMax: 16 } as const;
 
 type CatalogRuntime = StateReader & Parameters<typeof createSystemView>[0];
 

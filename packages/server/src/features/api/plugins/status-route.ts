@@ -6,12 +6,14 @@ import { verifyPluginFile } from '@lockstep/plugin-host/pinned-file';
 import { readRunningPlugin } from '../../../apply/plugins/records.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import { formatFailedNode, type MemberQueries } from '../../../background/member-queries.ts';
-import { binaryCheckTimeoutMs } from './limits.ts';
 import { listPluginMounts } from './mount-plugins.ts';
 import type { InstanceStatus } from './mount-supervisor.ts';
 import type { PluginCatalog } from './plugin-catalog.ts';
 import type { PluginInstances } from './plugin-instances.ts';
 import { getFullPath, type PluginMount } from './plugin-mount.ts';
+
+/** Time for a node to hash the binaries of all mounted plugins. */
+const binaryCheckTimeoutMs = 20_000;
 
 interface StatusSource {
   readonly runtime: LogWriter;

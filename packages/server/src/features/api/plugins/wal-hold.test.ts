@@ -1,7 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { heldDeletionsMax } from './limits.ts';
-import { WalHold } from './wal-hold.ts';
+import { WalHold, heldDeletionsMax } from './wal-hold.ts';
 
 function createHold(holdMs = 3_600_000): { readonly hold: WalHold; readonly deleted: readonly string[] } {
   const deleted: string[] = [];

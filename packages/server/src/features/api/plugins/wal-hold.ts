@@ -1,5 +1,12 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { deletionHoldMs, heldDeletionsMax } from './limits.ts';
+
+/** Maximum WAL deletions that one instance holds back. Further deletions fail. */
+export const heldDeletionsMax = 1_000;
+/**
+ * Time for which a finished request waits for others that may have made a WAL deletion.
+ * A deletion is a request's last step.
+ */
+const deletionHoldMs = 5_000;
 
 /** The prefix under which Vault's SDK stores write-ahead log (WAL) entries. */
 const walPrefix = 'wal/';

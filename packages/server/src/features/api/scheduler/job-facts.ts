@@ -11,8 +11,15 @@ import {
   jobDeferredCodec,
 } from '../../../apply/facts.generated.ts';
 import type { FactRecord } from '../../../apply/transaction.ts';
-import { jobConflictRetryMsMax, jobErrorLengthMax, jobRetryMsMax } from '../../../limits.ts';
+import { jobErrorLengthMax } from '../../../limits.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
+
+/** Maximum backoff for a failed job. The delay starts at one second and doubles. */
+const jobRetryMsMax = 5 * 60_000;
+/**
+ * Maximum backoff for a job that lost a conflict. With a long one, the retry can meet the same periodic job each time.
+ */
+const jobConflictRetryMsMax = 2_000;
 
 type Versioned = Pick<LogWriter, 'factVersion'>;
 

@@ -1,6 +1,17 @@
 import type { DueJob } from '@lockstep/storage/schedule-index';
-import { concurrentLeaseBatchesMax, queuedLeaseBatchesPerMountMax, leasesPerExpiryBatchMax } from '../../../limits.ts';
+import { leasesPerExpiryBatchMax } from '../../../limits.ts';
 import { FairQueue, type QueuedJob } from '../../../offload/fair-queue.ts';
+
+/**
+ * Maximum number of lease expiry batches in flight. Concurrent batches can share one log entry, and applying a large
+ * entry delays requests.
+ */
+const concurrentLeaseBatchesMax = 4;
+/**
+ * Maximum number of queued lease expiry batches per mount. It is high enough that the queue does not run empty before
+ * the next scan for expired leases.
+ */
+const queuedLeaseBatchesPerMountMax = 128;
 
 /** Groups the due leases of each mount into batches, and lets the mounts take turns. */
 export class LeaseExpiryBatcher {

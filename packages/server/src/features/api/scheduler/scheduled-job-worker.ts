@@ -5,17 +5,7 @@ import { type TimeMs, MountId } from '@lockstep/contract/ids';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { revokeCredential } from '../leases/revoke-credential.ts';
-import {
-  jobDeadlineMs,
-  jobScanIntervalMs,
-  revocationFailureLogIntervalMs,
-  scheduledJobsPerScanMax,
-  concurrentInternalJobsMax,
-  concurrentExternalJobsMax,
-  externalJobsPerTenantMax,
-  jobsPerExternalSystemMax,
-  sharedExternalJobSlots,
-} from '../../../limits.ts';
+import { jobDeadlineMs, externalJobsPerTenantMax, jobsPerExternalSystemMax } from '../../../limits.ts';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import { findEngineForScheduledJob, findMountedEngine } from '../../../request/routing/resolve-mount.ts';
@@ -36,6 +26,24 @@ import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { findScope } from '../../../request/scope.ts';
 import { JobRecorder } from './job-recorder.ts';
 import type { LeaderTask, Round } from '../../../background/leader-tasks.ts';
+
+/** Maximum concurrent scheduled jobs that call external systems. */
+const concurrentExternalJobsMax = 1_024;
+/**
+ * Number of running external jobs above which a new job starts only if its external system has none running. This stops
+ * an unresponsive system from starving the others.
+ */
+const sharedExternalJobSlots = 64;
+/**
+ * Maximum concurrent scheduled jobs that call no external system. Concurrent jobs can share one log entry and fsync.
+ */
+const concurrentInternalJobsMax = 512;
+/** Maximum number of scheduled jobs read from storage in one scan. */
+const scheduledJobsPerScanMax = 1_024;
+/** Interval between the leader's scans for scheduled jobs that are ready to run. */
+export const jobScanIntervalMs = 1_000;
+/** Minimum interval between warnings about failed revocations. One outage can fail thousands of them. */
+const revocationFailureLogIntervalMs = 60_000;
 
 interface LeaseJob {
   /** Undefined if the lease is still valid or gone. */

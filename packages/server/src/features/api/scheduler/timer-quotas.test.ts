@@ -1,7 +1,6 @@
 import { NamespaceId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { timerBytesPerRequest, timerDelayMsMax } from '../../../limits.ts';
-import { TimerQuotas } from './timer-quotas.ts';
+import { TimerQuotas, timerBytesPerRequest, timerDelayMsMax } from './timer-quotas.ts';
 
 const createQuota = (name: string, rate: number) => ({ id: NamespaceId(name), path: `${name}/`, rate });
 const parent = createQuota('parent', 5);

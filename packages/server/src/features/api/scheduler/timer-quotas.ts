@@ -1,5 +1,11 @@
-import { timerBurstMs, timerBytesPerRequest, timerDelayMsMax } from '../../../limits.ts';
 import type { NamespaceRate } from '../../../request/scope.ts';
+
+/** Size of a timer's facts that counts as one more request toward its namespace's rate quota. */
+export const timerBytesPerRequest = 4_096;
+/** Period whose share of the rate quota a namespace's timers may use at once. */
+const timerBurstMs = 10_000;
+/** Longest delay of a timer by a rate quota. It bounds the age of a tenant's CRLs and trust bundles. */
+export const timerDelayMsMax = 3_600_000;
 
 /** The earliest time of a timer's next run, and the quota that determines it. */
 export interface TimerDelay {

@@ -4,10 +4,12 @@ import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { parseScheduleKey, jobScheduleStoragePrefix } from '@lockstep/storage/schedule-index';
 import { Gauge, type Registry } from 'prom-client';
 import { listIssuanceLimits } from '../../../apply/issuance-limits.ts';
-import { overdueKeysCountedPerScrapeMax } from '../../../limits.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
 import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
+
+/** Maximum overdue keys that a metrics scrape counts in each index. A larger backlog is reported as this number. */
+const overdueKeysCountedPerScrapeMax = 50_000;
 
 /** An index of background work. */
 interface WorkIndex {

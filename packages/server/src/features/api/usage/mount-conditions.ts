@@ -8,10 +8,12 @@ import { countMountConditions, listMountConditions, type MountConditionEntry } f
 import { internalMountId } from '@lockstep/storage/mounts';
 import { Gauge, type Registry } from 'prom-client';
 import { parseStandbyCheckKey } from '../../../apply/job-delays.ts';
-import { conditionMountsPerListMax } from '../../../limits.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { findScope } from '../../../request/scope.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
+
+/** Maximum mounts in a response of `sys/mount-conditions`. */
+const conditionMountsPerListMax = 100;
 
 type MountStateReader = Pick<StateReader, 'state'>;
 

@@ -9,12 +9,20 @@ import { parseRotationIndexKey, rotationIndexPrefix } from '@lockstep/contract/r
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { Gauge, type Registry } from 'prom-client';
-import { dueSecretsExaminedMax, dueSecretsPerListMax, rotationNoticeSeconds } from '../../../limits.ts';
 import type { Authorizer } from '../../../request/runtime-interfaces.ts';
 import { hasUnprefixedDenial, listKvMounts } from '../../../request/routing/kv-path.ts';
 import { findScope, isWithin, listEnclosingTenants, type Scope } from '../../../request/scope.ts';
 import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
+
+/**
+ * How long before its rotation time a KV secret counts as due soon. Two weeks leave time to obtain a third party's key.
+ */
+const rotationNoticeSeconds = 14 * 24 * 3600;
+/** Maximum entries of a rotation index that one request or metrics scrape examines. */
+const dueSecretsExaminedMax = 20_000;
+/** Maximum secrets in a response of `sys/secret-rotations`. */
+const dueSecretsPerListMax = 1_000;
 
 export function createSecretRotationsRoute(runtime: Authorizer): Route<never> {
   return createRouteFactory<never>().harmless({

@@ -1,13 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import type { AuditRotationRules } from '@lockstep/audit/file/rotation';
 import { findStandardStream } from '@lockstep/audit/file/standard-output';
-import {
-  auditFilesTotalBytesDefault,
-  devicesMax,
-  fileRotationAgeMsMin,
-  fileRotationBytesDefault,
-  fileRotationBytesMin,
-} from '@lockstep/audit/limits';
+import { fileRotationBytesDefault, fileRotationBytesMin } from '@lockstep/audit/limits';
 import { unauthenticatedFileSuffix } from '@lockstep/audit/unauthenticated-log';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
@@ -26,6 +20,13 @@ import {
   createConfigSectionSchema,
 } from '../../../config-reader.ts';
 import { prepareAuditDevice, auditDeviceTypeNames, type AuditDeviceConfig } from './prepare-device.ts';
+
+/** Default limit on the total size of a device's files. It fits the Helm chart's 10 GiB volume with room to spare. */
+const auditFilesTotalBytesDefault = 4096 * 1024 * 1024;
+/** Minimum configurable rotation age. Hourly files are granular enough for searches. */
+const fileRotationAgeMsMin = 3_600_000;
+/** Maximum audit devices per cluster. Every line is written to all of them. */
+const devicesMax = 16;
 
 /** Restrictions on the audit devices that can be enabled through `sys/audit`. */
 export interface AuditApiRestrictions extends Retention {

@@ -5,13 +5,16 @@ import { booleanField, mapField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type AuditFact, auditFacts, type DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
 import { readAuditDevices } from '@lockstep/engine-system/audit/records';
-import { mountDescriptionLengthMax, auditDevicesMax } from '@lockstep/engine-system/limits';
+import { mountDescriptionLengthMax } from '@lockstep/engine-system/limits';
 import { caBundleLengthMax } from '@lockstep/x509/untrusted-key';
 import type { ClusterAuditSearch } from './cluster-search.ts';
 import type { NodeAuditDevices } from './node-devices.ts';
 import { type AuditPathResolver, createAuditQueryRoute } from './query-route.ts';
 import { formatAuditDeviceOptions, type AuditDeviceConfig } from './prepare-device.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
+
+/** Maximum number of audit devices. Every audit line is written to each. */
+const auditDevicesMax = 16;
 
 export interface AuditRouteOptions {
   /** Devices defined in this node's configuration. */

@@ -2,9 +2,15 @@ import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { auditFacts, type ChainHead } from '@lockstep/engine-system/audit/facts.generated';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../../../apply/transaction.ts';
-import { auditHashPublishIntervalMs, requestDeadlineMs } from '../../../limits.ts';
+import { requestDeadlineMs } from '../../../limits.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import type { NodeAuditDevices } from './node-devices.ts';
+
+/**
+ * Interval at which a node writes the latest hash of each audit log to the Raft log. The hash reveals any later
+ * deletion of the audit lines that it covers.
+ */
+const auditHashPublishIntervalMs = 500;
 
 export interface AuditChainHeadPublisherOptions {
   readonly devices: Pick<NodeAuditDevices, 'heads' | 'sync'>;

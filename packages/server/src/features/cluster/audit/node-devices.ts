@@ -16,11 +16,17 @@ import { deriveUnauthenticatedRotation, unauthenticatedFileSuffix } from '@locks
 import type { AuditWriteLatency } from '@lockstep/audit/write-latency';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
-import { auditDeviceOpenTimeoutMs, auditDeviceOpenRetryMs, auditFailureLogIntervalMs } from '../../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../../telemetry/log.ts';
 import type { AuditApiRestrictions } from './audit-config.ts';
 import { requireAllowedAuditDevice } from './device-restrictions.ts';
 import { prepareAuditDevice, type AuditDeviceConfig } from './prepare-device.ts';
+
+/** Minimum interval between log messages about a failing audit device, which fails on every request. */
+const auditFailureLogIntervalMs = 10_000;
+/** Maximum time that requests wait for an audit device to open. A device that opens later misses their audit lines. */
+const auditDeviceOpenTimeoutMs = 2_000;
+/** Delay between attempts to open an audit device. */
+const auditDeviceOpenRetryMs = 10_000;
 
 export interface NodeAuditDevicesOptions {
   readonly bounds: AuditApiRestrictions | undefined;

@@ -6,18 +6,19 @@ import { type FieldValues, integerField, textField } from '@lockstep/contract/fi
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import type { AuditFact } from '@lockstep/engine-system/audit/facts.generated';
-import {
-  auditSearchesPerTenantMax,
-  auditSearchPageSizeDefault,
-  auditSearchPageSizeMax,
-  tenantAuditSearchesMax,
-} from '../../../limits.ts';
+import { tenantAuditSearchesMax } from '../../../limits.ts';
 import type { MountRouter } from '../../../request/runtime-interfaces.ts';
 import { resolveKvPath } from '../../../request/routing/kv-path.ts';
 import { descendByPath } from '../../../request/routing/resolve-scope.ts';
 import { getCallScope, getTenantId } from '../../../request/scope.ts';
 import type { ClusterAuditSearch } from './cluster-search.ts';
 import type { AuditFileSearchParams } from './search-audit.ts';
+
+/** Maximum number of results per page of an audit log search. Each result is about 1 kB. */
+const auditSearchPageSizeMax = 200;
+const auditSearchPageSizeDefault = 50;
+/** Maximum concurrent audit searches of a top-level namespace and its descendants. */
+const auditSearchesPerTenantMax = 2;
 
 const route = createBuiltInRouteFactory<AuditFact>();
 

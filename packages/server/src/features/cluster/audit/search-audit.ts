@@ -7,8 +7,13 @@ import {
 } from '@lockstep/audit/newest-actions';
 import { unauthenticatedFileSuffix } from '@lockstep/audit/unauthenticated-log';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
-import { auditSearchPageCharsMax, auditSearchTextLengthMax, auditSearchTimeoutMs } from '../../../limits.ts';
+import { auditSearchTimeoutMs } from '../../../limits.ts';
 import { mergeAuditPages } from './merge-pages.ts';
+
+/** Maximum characters of results in one node's page of an audit search, so that the page fits in a peer message. */
+const auditSearchPageCharsMax = 500_000;
+/** Maximum characters of a path or error in the results of an audit search. */
+const auditSearchTextLengthMax = 8_192;
 
 export interface AuditFileSearchParams {
   /** The path of the device's main log. */

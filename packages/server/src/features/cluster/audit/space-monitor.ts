@@ -1,10 +1,9 @@
 import { statfs } from 'node:fs/promises';
-import {
-  auditSpaceCheckIntervalMs,
-  auditLowSpaceThresholdBytesMax,
-  auditLowSpaceThresholdRatio,
-} from '../../../limits.ts';
+import { auditLowSpaceThresholdBytesMax, auditLowSpaceThresholdRatio } from '../../../limits.ts';
 import type { Logger } from '../../../telemetry/log.ts';
+
+/** Interval between measurements of the free space on the audit volumes. */
+const auditSpaceCheckIntervalMs = 10_000;
 
 /** Free space on a volume that holds audit files. */
 export interface AuditVolumeFreeSpace {

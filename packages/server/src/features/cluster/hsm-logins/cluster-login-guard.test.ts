@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, expect, test } from 'vitest';
 import { createLogger } from '../../../telemetry/log.ts';
-import { ClusterLoginGuard } from './cluster-login-guard.ts';
-import { announcementsMax } from './limits.ts';
+import { ClusterLoginGuard, announcementsMax } from './cluster-login-guard.ts';
 import { computeFingerprint } from './rejected-pins.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-pins-'));

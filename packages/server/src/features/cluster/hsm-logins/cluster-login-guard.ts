@@ -8,16 +8,22 @@ import { Pkcs11Error } from '@lockstep/pkcs11/protocol';
 import { z } from 'zod';
 import { type Logger, toErrorLogFields } from '../../../telemetry/log.ts';
 import { callReachableMember } from '../../../background/member-queries.ts';
-import {
-  announcementsMax,
-  fingerprintsMax,
-  messageBytesMax,
-  peerConnectWaitMs,
-  peerQueryTimeoutMs,
-  turnPollIntervalMs,
-  turnWaitMsMax,
-} from './limits.ts';
+import { fingerprintsMax } from './limits.ts';
 import { computeFingerprint, fingerprintPattern, RejectedPins, rejectedPinsFileName } from './rejected-pins.ts';
+
+/**
+ * Maximum fingerprints of peers that one process stores. Each costs an fsync, and its sender need not have the
+ * cluster's keys.
+ */
+export const announcementsMax = 32;
+/** Maximum size of a peer's request or response. */
+const messageBytesMax = 2_048;
+/** Time after its start for which a node waits for members that have not connected yet. */
+const peerConnectWaitMs = 3_000;
+/** A node logs in without its turn after this time, so that a faulty peer cannot keep it sealed. */
+const turnWaitMsMax = 10_000;
+const turnPollIntervalMs = 50;
+const peerQueryTimeoutMs = 1_000;
 
 type Peers = Pick<Consensus, 'status' | 'callMember'>;
 

@@ -29,7 +29,9 @@ import type { JoinRateLimiter } from './join-rate-limiter.ts';
 import { listAdvertisedHosts } from './hosts.ts';
 import { findInviteEnd, getInviteExpiryMs } from './invite-validity.ts';
 import { type JoiningNodeIdentity, computeJoinProof } from './join-token.ts';
-import { nodeNameLengthMax } from './limits.ts';
+
+/** Maximum length of a member's name, the same as a DNS label. */
+const nodeNameLengthMax = 63;
 
 export interface AdmitNodeDependencies extends ReplacementDependencies {
   readonly consensus: ConsensusNode;

@@ -6,7 +6,11 @@ import { readClusterCa, readRetainedClusterCas } from '@lockstep/engine-system/c
 import type { ClusterCa, SystemFact } from '@lockstep/engine-system/facts.generated';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { parsePemBlocks } from '@lockstep/contract/pem';
-import { clusterCaPemLengthMax, retainedClusterCasMax } from './limits.ts';
+
+/** Maximum number of replaced cluster CAs in the state. Each restore into a new cluster adds one. */
+const retainedClusterCasMax = 8;
+/** Maximum length of a cluster CA's certificate in PEM, which has about 650 characters. */
+const clusterCaPemLengthMax = 8_192;
 
 /**
  * Makes the CA of a restored snapshot the cluster CA, so that the clients of a lost cluster need no change. Each node

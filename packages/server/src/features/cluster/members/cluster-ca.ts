@@ -19,12 +19,14 @@ import { generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm, signDer, type SigningKey } from '@lockstep/x509/sign-der';
 import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { buildSubjectName } from '@lockstep/x509/subject';
-import {
-  clusterCaValidityYears,
-  certificateBackdateMs,
-  nodeCertificateRenewalMs,
-  nodeCertificateValidityMs,
-} from './limits.ts';
+import { nodeCertificateValidityMs } from './limits.ts';
+
+/** Validity of the cluster CA. Long enough to outlast the hardware and any extended shutdown. */
+const clusterCaValidityYears = 30;
+/** Remaining validity at which a node renews its certificate. `lockstep doctor` and the alert warn only later. */
+const nodeCertificateRenewalMs = 20 * 86_400_000;
+/** Amount by which certificates are backdated to tolerate clock skew. */
+const certificateBackdateMs = 3_600_000;
 
 type Random = Call['random'];
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { JoinRateLimiter } from './join-rate-limiter.ts';
-import { failedJoinsPerAddressMax, failedJoinsWindowMs, joinRateLimitAddressesMax } from './limits.ts';
+import { JoinRateLimiter, joinRateLimitAddressesMax } from './join-rate-limiter.ts';
+import { failedJoinsPerAddressMax, failedJoinsWindowMs } from './limits.ts';
 
 /** Returns a limiter in which one address has used all of its attempts. */
 function createLimiterAtLimit(): JoinRateLimiter {

@@ -1,5 +1,8 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { failedJoinsPerAddressMax, failedJoinsWindowMs, joinRateLimitAddressesMax } from './limits.ts';
+import { failedJoinsPerAddressMax, failedJoinsWindowMs } from './limits.ts';
+
+/** Maximum number of client addresses that the join rate limiter tracks, which bounds its memory use. */
+export const joinRateLimitAddressesMax = 1_024;
 
 /**
  * Rate-limits failed join attempts per client address. Valid join tokens are never limited, so an attacker cannot lock

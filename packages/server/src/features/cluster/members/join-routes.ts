@@ -21,7 +21,10 @@ import { JoinRateLimiter } from './join-rate-limiter.ts';
 import { handleAutoJoinRequest, autoJoinRequestField } from './auto-join/handle-auto-join.ts';
 import type { AutoJoinConfig } from './auto-join/protocol.ts';
 import { createInvitation, type InviteDependencies, listInvitations } from './invite.ts';
-import { defaultInviteTtlSeconds, inviteTtlSecondsMax } from './limits.ts';
+
+/** Default lifetime of a join invitation: long enough to set up a machine. */
+const defaultInviteTtlSeconds = 3_600;
+const inviteTtlSecondsMax = 7 * 86_400;
 
 export interface JoinRouteDependencies extends Omit<AdmitNodeDependencies, 'failedJoins' | 'rules'> {
   readonly rules: () => MembershipChangeDependencies['rules'];

@@ -2,7 +2,10 @@ import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { tryParseJsonObject } from '@lockstep/contract/json';
 import { Secret } from '@lockstep/contract/secret';
-import { joinTokenAddressesMax, joinSecretBytes, joinTokenLengthMax } from './limits.ts';
+import { joinTokenAddressesMax, joinSecretBytes } from './limits.ts';
+
+/** Maximum length of a join token. Fits nine 253-character addresses in base64. */
+const joinTokenLengthMax = 8_192;
 
 /** Everything that a node needs to join a cluster. Treat it as a secret. */
 export interface JoinToken {

@@ -3,8 +3,11 @@ import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { LeaderClusterView } from '@lockstep/core/members/members-view';
 import type { Consensus, MembershipOutcome, MembershipRequest } from '@lockstep/core/port';
 import { pause } from './pause.ts';
-import { membershipChangePollIntervalMs, membershipChangeWaitMs } from './limits.ts';
 import { toMembershipChangeError } from './member-errors.ts';
+
+/** Maximum time to wait for another membership change to finish. A change normally takes a few round trips. */
+const membershipChangeWaitMs = 2_000;
+const membershipChangePollIntervalMs = 50;
 
 /** Fetches the leader's view of all members. Throws `no-leader` if no leader responds. */
 export async function fetchMembers(consensus: Consensus): Promise<LeaderClusterView> {

@@ -12,7 +12,9 @@ import { requestDeadlineMs } from '../../../limits.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import { partialFileSuffix, writeNewFileAtomically } from '@lockstep/storage/snapshot-archive/write-new-file';
 import { buildCaReplacementFacts } from './adopt-ca.ts';
-import { membershipWriteRetryMs } from './limits.ts';
+
+/** Delay between attempts to write the cluster CA and the members' roles back after a restore. */
+const membershipWriteRetryMs = 1_000;
 
 export interface MembershipPreserverOptions {
   readonly dataDirectory: string;

@@ -6,7 +6,11 @@ import { sendRequest } from '@lockstep/net/http-client';
 import { isIssuedBy, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { parseHost } from './hosts.ts';
 import { joinTlsServerName } from './join-context.ts';
-import { joinResponseBytesMax, joinRequestTimeoutMs } from './limits.ts';
+
+/** Timeout for one request from a joining node to a member. */
+const joinRequestTimeoutMs = 15_000;
+/** Maximum size of a join response. Far more than nine member records and two certificates need. */
+const joinResponseBytesMax = 1024 * 1024;
 
 export interface JoinHttpResponse {
   readonly status: number;

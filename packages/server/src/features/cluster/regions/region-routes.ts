@@ -18,9 +18,11 @@ import { formatWaiverEnd, readClusterAddress } from '@lockstep/engine-system/sta
 import { readRecoveries } from '../../../apply/recoveries.ts';
 import type { RegionSealCheck } from '../seals/region-seals.ts';
 import { fetchMembers, requestMembershipChange } from '../members/leader-requests.ts';
-import { primaryChangeAttemptsMax } from '../members/limits.ts';
 import { buildRegionsReply, buildSwitchReply } from './region-replies.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
+
+/** Attempts to change the primary region. A switch in progress changes the membership three times. */
+const primaryChangeAttemptsMax = 5;
 
 export interface RegionRouteDependencies {
   readonly consensus: Consensus;

@@ -1,7 +1,13 @@
 import { computeBackoffMs } from '@lockstep/contract/backoff';
-import { autoUnsealRetryMsMin, autoUnsealRetryMsMax, unsealTimeoutMs } from '../../../limits.ts';
+import { unsealTimeoutMs } from '../../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../../telemetry/log.ts';
 import type { SealController } from '../../../apply/seal-controller.ts';
+
+/**
+ * Initial delay between auto-unseal attempts. It doubles after each failure, to avoid flooding a KMS during an outage.
+ */
+const autoUnsealRetryMsMin = 500;
+const autoUnsealRetryMsMax = 30_000;
 
 /**
  * Unseals a node with its auto-unseal seals, retrying with backoff until one succeeds, so that a restart needs no

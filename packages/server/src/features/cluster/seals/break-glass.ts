@@ -17,11 +17,14 @@ import { findLocalSealsUsedByCluster } from '@lockstep/seal/open-root-key';
 import { findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { Pkcs11Libraries } from '@lockstep/pkcs11/libraries';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
-import { breakGlassTokenTtlSeconds, unsealTimeoutMs } from '../../../limits.ts';
+import { unsealTimeoutMs } from '../../../limits.ts';
 import { createNodeRouteFactory, type NodeRoute, type NodeCall } from '../../../request/node-route.ts';
 import { createAutoSeals } from './open-seals.ts';
 import { recordRootToken } from './record-root-token.ts';
 import type { SealManagementDependencies } from './seal-context.ts';
+
+/** Lifetime of a break-glass root token: enough to repair access, and short in case it is not revoked. */
+const breakGlassTokenTtlSeconds = 3_600;
 
 export const breakGlassFields = {
   key: textField({ description: "Single-use key whose hash names a file in the node's data directory", default: '' }),

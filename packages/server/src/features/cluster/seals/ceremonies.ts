@@ -8,12 +8,14 @@ import { shamirSealType, findShamirSeal } from '@lockstep/seal/seal-configuratio
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { keyCeremonyIdleTimeoutMs } from '../../../limits.ts';
 import { changeSealConfiguration, type SealChangeDependencies, rotateKeyring } from './change-configuration.ts';
 import { recordFacts, type TransactionWriter, recordRootToken } from './record-root-token.ts';
 import { RekeyOperation, type RekeySettings } from './rekey.ts';
 import { generateOtp, buildGenerateRootStatus, RootTokenGeneration } from './root-generation.ts';
 import { KeyShareQuorum } from './share-quorum.ts';
+
+/** Idle time after which a rekey or root token generation is canceled. Long enough for key holders to coordinate. */
+const keyCeremonyIdleTimeoutMs = 900_000;
 
 /** A validated step of a key ceremony: a rekey or generate-root operation that needs a quorum of key shares. */
 export type KeyCeremonyStep =

@@ -2,10 +2,12 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Consensus } from '@lockstep/core/port';
 import type { SealConfiguration } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry } from '../../../apply/control-entry.ts';
-import { sealChangeAttemptsMax } from '../../../limits.ts';
 import type { SealController } from '../../../apply/seal-controller.ts';
 import type { PendingWrites } from '../../../apply/pending-writes.ts';
 import { commitControlEntry } from './commit-control.ts';
+
+/** Maximum attempts to change the seal configuration. During a restore, every attempt fails. */
+const sealChangeAttemptsMax = 8;
 
 export interface SealChangeDependencies {
   readonly sealController: SealController;

@@ -16,11 +16,14 @@ import { hasUnwrappedRootKey, unwrapRootKeyWithAutoSeal, wrapRootKey } from '@lo
 import { addWrapping, hasKeyVersions, listKeyVersions, selectWrapping } from '@lockstep/seal/wrappings';
 import type { LeaderTask } from '../../../background/leader-tasks.ts';
 import type { MemberQueries, MemberQuery } from '../../../background/member-queries.ts';
-import { regionSealCheckTimeoutMs, rewrapCheckIntervalMs, rootKeyWrapTimeoutMs } from '../../../limits.ts';
+import { regionSealCheckTimeoutMs, rootKeyWrapTimeoutMs } from '../../../limits.ts';
 import { changeSealConfiguration } from './change-configuration.ts';
 import { auditAutomaticChange } from './key-rotator.ts';
 import { testSeals } from './region-seals.ts';
 import type { SealManagementDependencies as Node } from './seal-context.ts';
+
+/** Interval between the leader's checks for a rotated seal key. Each encrypts one value with each seal. */
+const rewrapCheckIntervalMs = 60_000;
 
 /** One node's view of a seal's key. */
 export type SealKeyStatus = {

@@ -1,8 +1,11 @@
 import { findLocalSealsUsedByCluster } from '@lockstep/seal/open-root-key';
 import { unwrapRootKeyWithAutoSeal } from '@lockstep/seal/root-key';
-import { sealHealthCheckIntervalMs, unsealTimeoutMs } from '../../../limits.ts';
+import { unsealTimeoutMs } from '../../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../../telemetry/log.ts';
 import type { SealController } from '../../../apply/seal-controller.ts';
+
+/** Interval between seal health checks, as in Vault. */
+const sealHealthCheckIntervalMs = 600_000;
 
 interface Dependencies {
   readonly sealController: Pick<SealController, 'isSealed' | 'configuration' | 'autoSeals'>;

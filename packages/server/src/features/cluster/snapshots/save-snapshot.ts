@@ -4,11 +4,13 @@ import type { ConsensusNode } from '@lockstep/core/node';
 import { encodeSealConfiguration } from '@lockstep/seal/seal-configuration';
 import type { SnapshotFileStream } from '@lockstep/storage/snapshot-archive/archive';
 import { type ChunkSealer, encryptSnapshot } from '@lockstep/storage/snapshot-archive/encrypt-snapshot';
-import { concurrentSnapshotSavesMax } from '@lockstep/storage/snapshot-archive/limits';
 import type { StateDb } from '@lockstep/storage/state-db';
 import type { StateView } from '@lockstep/storage/state-view';
 import type { SealController } from '../../../apply/seal-controller.ts';
 import { version } from '../../../version.ts';
+
+/** Maximum concurrent snapshot saves per node, because each reads the disk at full speed. */
+export const concurrentSnapshotSavesMax = 2;
 
 export interface SnapshotSaverDependencies {
   readonly state: StateDb;

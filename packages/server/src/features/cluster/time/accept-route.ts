@@ -2,12 +2,15 @@ import { setTimeout } from 'node:timers/promises';
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Consensus } from '@lockstep/core/port';
-import { clockAcceptPollMs, memberDiagnosticsTimeoutMs, requestDeadlineMs, timeRewindMsMin } from '../../../limits.ts';
+import { memberDiagnosticsTimeoutMs, requestDeadlineMs, timeRewindMsMin } from '../../../limits.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../../request/node-route.ts';
 import type { MemberQueries } from '../../../background/member-queries.ts';
 import { type RewindContext, timeCorrectionFields } from './rewind-route.ts';
 import { formatClockSurvey } from './survey-clocks.ts';
+
+/** Interval at which `sys/time/accept` checks whether the cluster time has followed. */
+const clockAcceptPollMs = 50;
 
 /** Makes each member accept its clock's step, up to `untilMs` (milliseconds since the Unix epoch). */
 export type ClockStepAcceptor = (untilMs: number, signal: AbortSignal) => Promise<unknown>;

@@ -1,7 +1,6 @@
 import { internalMountId } from '@lockstep/storage/mounts';
 import { jobRunTimeStoragePrefix, type ScheduledJobId } from '@lockstep/storage/schedule-index';
 import { readTimeCheckpoint, rollbackSearchStorageKey, timerSearchStorageKey } from '../../../apply/cluster-time.ts';
-import { timeCheckpointIntervalMs, timersExaminedPerRoundMax } from '../../../limits.ts';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
 import { findEngineForScheduledJob } from '../../../request/routing/resolve-mount.ts';
 import { toHostFactRecord } from '../../api/cleanup/sweep-mounts.ts';
@@ -9,6 +8,11 @@ import { ignoredTimeGapMsMax } from '@lockstep/contract/cluster-time';
 import { findTimerRule } from '@lockstep/contract/scheduled-job';
 import type { Logger } from '../../../telemetry/log.ts';
 import { getRollbackId } from '../../../apply/last-rollback.ts';
+
+/** Interval between the leader's checkpoints of the cluster time. It is a third of `ignoredTimeGapMsMax`. */
+const timeCheckpointIntervalMs = 10 * 60_000;
+/** Number of timers that one cleanup round examines after a rewind. */
+const timersExaminedPerRoundMax = 500;
 
 /**
  * Records a checkpoint of the cluster time if one is due, and wakes one batch of timers after a rewind or rollback.

@@ -3,13 +3,19 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, refuseNulls } from '@lockstep/contract/fields';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { rewindsStorageKey } from '@lockstep/storage/time-rewinds';
-import { requestDeadlineMs, timeRewindMsMin, timeRewindTargetMsMin } from '../../../limits.ts';
+import { requestDeadlineMs, timeRewindMsMin } from '../../../limits.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../../request/node-route.ts';
 import type { Logger } from '../../../telemetry/log.ts';
 import { toHostFactRecord } from '../../api/cleanup/sweep-mounts.ts';
 import { breakGlassFields } from '../seals/break-glass.ts';
 import { type ClockSurvey, type ClockSurveyor, formatClockSurvey } from './survey-clocks.ts';
+
+/**
+ * Earliest time to which the cluster time is set back. It precedes every build, so an earlier clock has lost its
+ * setting.
+ */
+const timeRewindTargetMsMin = Date.UTC(2025, 0);
 
 export interface RewindContext {
   readonly runtime: LogWriter;

@@ -8,7 +8,11 @@ import { sendAsClient } from '../../../request/nested-requests.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { Scope, ScopedRequest } from '../../../request/scope.ts';
 import type { DeliveryCaches } from './caches.ts';
-import { writeTimeFraction } from './limits.ts';
+
+/**
+ * The part of a request's remaining time that a write may take, so that the other services still get their response.
+ */
+const writeTimeFraction = 0.6;
 
 export interface DeliveryContext {
   readonly runtime: Runtime;

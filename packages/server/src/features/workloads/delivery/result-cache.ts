@@ -3,7 +3,13 @@ import type { MountId } from '@lockstep/contract/ids';
 import { ReadSet } from '@lockstep/contract/read-set';
 import { createLruCache, type LruCache } from '@lockstep/net/lru-cache';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
-import { cachedDependenciesMax, cachedResultsMax, dependenciesPerResultMax } from './limits.ts';
+
+/** Results in each cache of a node: the logins of 1,500 hosts with ten services each, in about 40 MB. */
+const cachedResultsMax = 15_000;
+/** A result that depends on more keys, such as the login of an entity in hundreds of groups, is not kept. */
+const dependenciesPerResultMax = 200;
+/** Keys that the results in one cache can share as their dependencies. */
+const cachedDependenciesMax = 20_000;
 
 export interface Cacheable {
   /** False if the result can change without a write, for example when an access grant ends. */

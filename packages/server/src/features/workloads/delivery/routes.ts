@@ -11,8 +11,10 @@ import { getCallScope } from '../../../request/scope.ts';
 import { requireCallingHost } from '../hosts/host-reports.ts';
 import { deliverServices } from './deliver-services.ts';
 import type { DeliveryCaches } from './caches.ts';
-import { heldLengthMax } from './limits.ts';
 import { ResultCache } from './result-cache.ts';
+
+/** Maximum length of `held`. It fits the tags of three revisions with 64 secrets each. */
+const heldLengthMax = 8_192;
 
 const fields = refuseNulls({
   report: objectField({ description: 'The body of a write of `sys/hosts/self`' }),

@@ -4,7 +4,11 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { MountId } from '@lockstep/contract/ids';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
-import { contactsPerWriteMax, contactWriteIntervalMs, waitingContactsMax } from './limits.ts';
+import { contactWriteIntervalMs } from './limits.ts';
+
+/** Maximum contacts in one transaction, and in a node's queue. */
+const contactsPerWriteMax = 200;
+const waitingContactsMax = 10_000;
 
 interface Contact extends Pick<StoredHost, 'name' | 'contactMs' | 'nextReportMs'> {
   /** The identity mount of the host's namespace. */

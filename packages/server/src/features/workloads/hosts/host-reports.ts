@@ -18,16 +18,23 @@ import { agentStoppedError } from '@lockstep/service/names';
 import { findValidToken } from '../../../request/authorize/authenticate.ts';
 import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { getStore } from '../../access/containment/store.ts';
-import {
-  contactResolutionMs,
-  deferredContactAgeMsMax,
-  reportedErrorsMax,
-  reportRate,
-  retainedVersionsMax,
-  servicesPerReportMax,
-} from './limits.ts';
+import { deferredContactAgeMsMax } from './limits.ts';
 import type { ContactWriter } from './contact-writer.ts';
 import { parseRetainedVersion, unknownVersions } from '@lockstep/service/retained-version';
+
+/** The time of an unchanged report is stored only if the stored one is this old. A host reports every minute. */
+const contactResolutionMs = 45_000;
+/** A host may store `burst` changed reports at once, and then one for each interval. */
+const reportRate = { intervalMs: 30_000, burst: 10 } as const;
+/** Maximum services in a report. A host group has no more. */
+const servicesPerReportMax = 256;
+/**
+ * Maximum KV versions of a service in a report, and their total length in it.
+ * Those beyond that length count as unknown.
+ */
+export const retainedVersionsMax = { count: 1_024, length: 65_536 } as const;
+/** A report keeps this many errors, each shortened to `length` characters. Later ones are replaced by a fixed text. */
+const reportedErrorsMax = { count: 16, length: 400 } as const;
 
 export const reportFields = refuseNulls({
   agent_version: textField({ description: 'Version of the agent', required: true, max: 64 }),

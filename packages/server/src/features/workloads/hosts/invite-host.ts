@@ -10,9 +10,13 @@ import { getCallScope } from '../../../request/scope.ts';
 import { buildWrappingToken } from '../../../request/credentials/wrapping-token.ts';
 import { requireUncontained } from '../../access/containment/retire.ts';
 import { buildIdentity, issueSecretId, type NewHost, prepareHost } from './create-host.ts';
-import { enrollmentGraceMs, invitationTtlSeconds } from './limits.ts';
 import { listHostPrincipals } from './read-hosts.ts';
 import { buildRemoval } from './remove-host.ts';
+
+/** Lifetime of an invitation's wrapping token. */
+const invitationTtlSeconds = 900;
+/** Time after that in which a host that has just used the token can still send its first report. */
+const enrollmentGraceMs = 60_000;
 
 export interface InviteOptions extends NewHost {
   readonly members: HostInvitation['members'];

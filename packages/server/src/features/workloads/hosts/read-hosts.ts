@@ -21,8 +21,11 @@ import { getCallScope, type Scope } from '../../../request/scope.ts';
 import { getScanState } from '../../../background/credential-scans.ts';
 import { getStore } from '../../access/containment/store.ts';
 import { isReportRestored } from './host-reports.ts';
-import { enrollmentRate, hostSilenceMs, usualEnrollmentsMax } from './limits.ts';
+import { enrollmentRate, usualEnrollmentsMax } from './limits.ts';
 import { hasSecretId } from './secret-ids.ts';
+
+/** Time without a stored report after which a host is silent: it has missed two. */
+const hostSilenceMs = 3 * 60_000;
 
 type Reader = Pick<StateReader, 'state'>;
 type ReportReader = Pick<StateReader, 'state' | 'rollback'>;

@@ -20,9 +20,11 @@ import { getCallScope, getRoutingState } from '../../../request/scope.ts';
 import { buildRetirement, requireUncontained } from '../../access/containment/retire.ts';
 import { buildBar } from './enrollment/barred-hosts.ts';
 import type { OpenGroup } from './group-requests.ts';
-import { bundleReportsPerHostMax } from './limits.ts';
 import { listHostPrincipals } from './read-hosts.ts';
 import { buildSecretIdDeletion } from './secret-ids.ts';
+
+/** Maximum reports of a trust bundle that a host's removal deletes in each mount. An agent has one. Others expire. */
+const bundleReportsPerHostMax = 4;
 
 export interface Removal {
   readonly facts: readonly IdentityFact[];

@@ -28,10 +28,13 @@ import type { OpenGroup } from './group-requests.ts';
 import { requireHostName } from './host-name.ts';
 import { reportFields, requireCallingHost, storeReport } from './host-reports.ts';
 import { inviteHost } from './invite-host.ts';
-import { hostNameLengthMax, hostsPerPageMax } from './limits.ts';
+import { hostNameLengthMax } from './limits.ts';
 import { listHosts } from './read-hosts.ts';
 import { expireInvitation, releaseEmptyGroup, type Removal, removeHost } from './remove-host.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
+
+/** Maximum hosts in one page. Each can have a report of 100 KB. */
+const hostsPerPageMax = 250;
 
 export interface HostRouteDependencies {
   readonly consensus: Pick<ConsensusNode, 'status' | 'problems'>;

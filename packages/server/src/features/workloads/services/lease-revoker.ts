@@ -16,9 +16,12 @@ import type { Scope } from '../../../request/scope.ts';
 import { findPlaceLoss, type ServiceGrant } from '../../../request/service-grants.ts';
 import { createOwnerCheck } from '../../../request/services/owner-access.ts';
 import { resolveOwnerName } from '../../../request/services/owner-records.ts';
-import { leaseScanDutyCycle, leasesPerRevocationMax } from './health/limits.ts';
+import { leaseScanDutyCycle } from './health/limits.ts';
 import { scanServiceScopes } from './health/scan.ts';
 import { listServiceNames, readService } from './read-services.ts';
+
+/** Maximum leases whose revocation one transaction starts. */
+const leasesPerRevocationMax = 256;
 
 /**
  * Scans a namespace's leases whenever the grant of one of its services has been computed again. The transaction that

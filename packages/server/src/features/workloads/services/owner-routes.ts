@@ -17,13 +17,7 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
 import { listPolicyNames, parsePolicyName } from '@lockstep/contract/policy-name';
 import { rootPolicyName } from '@lockstep/policy/built-in';
-import {
-  ownerCidrsMax,
-  ownerPlacesMax,
-  ownerPoliciesMax,
-  servicesPerNamespaceMax,
-  tokenMaxTtlSeconds,
-} from '@lockstep/service/limits';
+import { ownerPlacesMax, servicesPerNamespaceMax, tokenMaxTtlSeconds } from '@lockstep/service/limits';
 import { jobEventsFactVersion, namesJobEvents } from '@lockstep/service/job-events';
 import { parseAllowedPlaces } from '@lockstep/service/places';
 import type { ServiceFact } from '../../../apply/services/facts.generated.ts';
@@ -31,6 +25,11 @@ import { ownerPrefix, readOwnerRecord } from '../../../apply/services/records.ts
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { formatOwnerRecord } from '../../../request/services/owner-records.ts';
+
+/** Maximum `token_bound_cidrs` of an owner record. A login compares those of all inherited records with each other. */
+const ownerCidrsMax = 64;
+/** Maximum number of policies in an owner record. Each write and check of a service compiles them. */
+const ownerPoliciesMax = 32;
 
 const route = createRouteFactory<ServiceFact>();
 const path = 'service-owners/:name';

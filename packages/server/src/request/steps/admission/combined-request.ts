@@ -8,11 +8,16 @@ import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { combinedItemsPerStep } from '../../../limits.ts';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { ApiRequest } from '../../api-request.ts';
 import type { StateReader } from '../../runtime-interfaces.ts';
 import { warnOfUnknownFields } from '../../response-format.ts';
+
+/**
+ * Items of a combined request that run concurrently, and without a yield between them.
+ * Threads can then sign in parallel.
+ */
+const combinedItemsPerStep = 8;
 
 type Items = NonNullable<ApiRequest['items']>;
 type ItemOutcome = { readonly decision: EncodedDecision } | { readonly error: unknown };

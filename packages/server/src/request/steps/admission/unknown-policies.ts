@@ -2,9 +2,11 @@ import { isPolicyName, listPolicyNames, unknownPolicyWarningPrefix } from '@lock
 import { withWorkBudgetSync } from '@lockstep/contract/work-budget';
 import type { Acl } from '@lockstep/policy/acl';
 import { listEquivalentPathRules } from '@lockstep/policy/policy-path';
-import { unknownPoliciesPerWarningMax } from '../../../limits.ts';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { TokenVerifier } from '../../runtime-interfaces.ts';
+
+/** Maximum names in a warning about unknown policies, which must fit in a response header. */
+const unknownPoliciesPerWarningMax = 5;
 
 /**
  * Returns a warning if a write names policies that do not exist. It omits a policy that the caller may neither list nor

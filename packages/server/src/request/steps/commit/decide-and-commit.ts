@@ -31,9 +31,11 @@ import {
 import { requireKeyReplicated } from '../../standby/await-standby.ts';
 import { type TransactionInput, buildTransaction } from './build-transaction.ts';
 import { describeLoginUse } from '../../inventory/request-use.ts';
-import { cheapTransactionBytesMax } from '../../../limits.ts';
 import type { RecordOptions } from '../../replication/replicated-log.ts';
 import { getTenantId, getTurnKey } from '../../scope.ts';
+
+/** Maximum size of a transaction for which `Decision.isCheapToApply` counts. */
+const cheapTransactionBytesMax = 8_192;
 
 /**
  * Runs the route's handler, commits its decision with the credentials that it issues, and runs its effects. Returns

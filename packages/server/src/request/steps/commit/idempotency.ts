@@ -15,9 +15,16 @@ import { findBearerToken } from '../../authorize/request-caller.ts';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { ApiRequest } from '../../api-request.ts';
 import type { StateReader } from '../../runtime-interfaces.ts';
-import { idempotencyReplyBytesMax, clientDisconnectCheckDelayMs } from '../../../limits.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { createClientDisconnectedError } from '../../../offload/client-disconnected.ts';
+
+/**
+ * Delay that gives the node time to notice a client disconnect. A retried request waits this long before it replaces a
+ * previously issued credential.
+ */
+const clientDisconnectCheckDelayMs = 25;
+/** Maximum size of a reply stored in an idempotency record, to keep the log small. It fits 12 ML-DSA certificates. */
+const idempotencyReplyBytesMax = 128 * 1024;
 
 /** The first fact version whose idempotency records have the attempt's number. */
 const attemptNumberFactVersion = 14;

@@ -18,9 +18,11 @@ import { canonicalizePath, canonicalizeRequestTarget } from '../../../../request
 import { resolveMount } from '../../../../request/routing/resolve-mount.ts';
 import type { Scope } from '../../../../request/scope.ts';
 import type { ReportContext } from './context.ts';
-import { cachedTargetsMax } from './limits.ts';
 import type { Use } from './recorded-uses.ts';
 import type { Access } from './subjects.ts';
+
+/** Maximum number of resolved routes that a report caches. */
+const cachedTargetsMax = 20_000;
 
 /** A request that was recorded, or that a service depends on. */
 export type EvaluatedUse = Pick<Use, 'scope' | 'path' | 'aclPath' | 'capability' | 'usedSudo' | 'isMerged'>;

@@ -24,9 +24,11 @@ import { findGrant, type Grant } from '../grants.ts';
 import { findHolder } from '../../../../background/credential-holder.ts';
 import { findPrincipals } from '../resolve-principal.ts';
 import { listDescendants, type ReportContext } from './context.ts';
-import { choicesPerErrorMax } from './limits.ts';
 import { listLogins, referToEntity, referToGroup, referToPolicy, referToRole, referToToken } from './references.ts';
 import { readRoles } from './subjects.ts';
+
+/** Maximum number of principals that the error for an ambiguous name lists. */
+const choicesPerErrorMax = 20;
 
 type Target =
   | { readonly kind: 'entity'; readonly id: string }

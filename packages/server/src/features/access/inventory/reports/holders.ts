@@ -24,8 +24,10 @@ import {
   type TokenSubject,
 } from './subjects.ts';
 import type { Grant } from '../grants.ts';
-import { candidatesMax } from './limits.ts';
 import { listAccessGrants } from '../../../../request/access-grants/access-grants.ts';
+
+/** Maximum number of groups, roles, entities and tokens that a report keeps in memory for one namespace. */
+const candidatesMax = 500_000;
 
 /** A visible principal with one set of token policies. */
 export interface VisibleHolder extends Holder {

@@ -19,12 +19,14 @@ import { listMemberIds } from './access-rules.ts';
 import { listDescendants, listForwardedPaths, listLineage, type ReportContext } from './context.ts';
 import { findLogin } from './dependents.ts';
 import { type Candidate, iterateHolders, resolveCandidateAccess } from './holders.ts';
-import { indirectAccessMsMax } from './limits.ts';
 import { PageCollector } from './pages.ts';
 import { checkStep } from './request-rules.ts';
 import { StepIndex } from './step-index.ts';
 import { listAdministrationSteps, listStepsTo, type Step } from './steps.ts';
 import { iterateGroups, readRoles } from './subjects.ts';
+
+/** Maximum time spent on indirect access, so that the rest of the report can meet the request's deadline. */
+const indirectAccessMsMax = 15_000;
 
 /** A principal whose own policies give it capabilities on the report's path. */
 export type DirectGrant = Omit<PathGrant, 'rules'> & { readonly candidate: Candidate };

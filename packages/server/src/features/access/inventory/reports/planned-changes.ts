@@ -15,7 +15,7 @@ import type { Scope } from '../../../../request/scope.ts';
 import { findGrant, listGrantSources } from '../grants.ts';
 import { listForwardedPaths, type ReportContext } from './context.ts';
 import { hasAcmeClients, listFolders, listObjectTypes, readSettings, hasUndeclaredRoute } from './engine-objects.ts';
-import { changesPerReportMax, overlayBytesMax } from './limits.ts';
+import { changesPerReportMax } from './limits.ts';
 import { isNewOwner, simulateServiceChange } from './services.ts';
 import { type Change, simulateChange, throwUnevaluated } from './simulate-change.ts';
 import { StateOverlay } from '@lockstep/contract/state-overlay';
@@ -24,6 +24,9 @@ import { getNodeKey } from '../../../../request/access-edges.ts';
 import { addMountChange, unknownAcmeClients } from './mount-changes.ts';
 import { completeOwnerChange } from './owner-impact.ts';
 import { addEffect, type Effect, type Plan, type RoutedChange, type Stage } from './plan.ts';
+
+/** Maximum size of the records that the changes of one report write in memory. Each change copies its whole record. */
+const overlayBytesMax = 32 * 1024 * 1024;
 
 export interface ChangeInput {
   readonly operation: string;

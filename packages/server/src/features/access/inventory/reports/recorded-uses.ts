@@ -9,7 +9,9 @@ import type { ReportContext } from './context.ts';
 import { type Access, type Login, readRoles, resolveAccess, resolveLogin, type Subject } from './subjects.ts';
 import type { PermissionSource } from '../../../../request/authorize/authenticate.ts';
 import type { RoleIndex } from '../grants.ts';
-import { pathsPerSearchMax } from './limits.ts';
+
+/** Maximum number of paths whose uses are searched together. Each search reads the record of every host. */
+const pathsPerSearchMax = 500;
 
 export interface Caller extends Subject, Login, Pick<UseCaller, 'id' | 'displayName' | 'linkedEntities' | 'login'> {
   readonly record: UseCaller;

@@ -29,13 +29,19 @@ import type { FlushMembers } from '../uses/evidence.ts';
 import type { ReportContext } from './context.ts';
 import { findPrincipal, findPrincipalAtPath } from './find-principal.ts';
 import { reportImpact } from './impact-report.ts';
-import { changesPerReportMax, pageItemsDefault, pageItemsMax, pageOffsetMax } from './limits.ts';
+import { changesPerReportMax } from './limits.ts';
 import { locatePath, reportPath } from './path-report.ts';
 import { reportPrincipal } from './principal-report.ts';
 import { type ReportDependencies, runReport } from './run-report.ts';
 import { reportTightened } from './tighten-report.ts';
 import { reportUnused } from './unused-report.ts';
 import { defineRoutes, noFacts } from '@lockstep/contract/built-in-route';
+
+/** Default and maximum number of items in one page of each list. A full page takes about a megabyte. */
+const pageItemsDefault = 100;
+const pageItemsMax = 1_000;
+/** Maximum offset of a page. A sorted list keeps the items before its page in memory. */
+const pageOffsetMax = 200_000;
 
 /** Returns the read-only routes under `sys/access`. `reports/access-reports.ts` declares their responses. */
 export function createAccessReportRoutes(runtime: Runtime, flushMembers: FlushMembers): Engine {

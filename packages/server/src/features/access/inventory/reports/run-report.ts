@@ -12,10 +12,24 @@ import type { TenantQueryQueues } from '../../../../background/query-queue.ts';
 import type { Gap } from '../../../../apply/inventory/facts.generated.ts';
 import { type FlushMembers, readEvidence, type UseEvidence } from '../uses/evidence.ts';
 import { formatTime, type ReportContext } from './context.ts';
-import { gapsPerReportMax, newObjectAgeMsMax, reportLengthMax, unusedPeriodMsDefault } from './limits.ts';
 import type { PageRange } from './pages.ts';
 import { Visibility } from './visibility.ts';
 import { AccessGraph } from '../graph/access-graph.ts';
+
+/** Maximum number of gaps that a report lists. It counts the rest. */
+const gapsPerReportMax = 100;
+/**
+ * Maximum length of the names and values in a response, which is serialized without yielding.
+ * Each rule repeats its groups.
+ */
+const reportLengthMax = 8 * 1024 * 1024;
+/** Default period of `unused`, unless the record is shorter. */
+const unusedPeriodMsDefault = 90 * 86_400_000;
+/**
+ * Age below which an object is too new to be reported as unused, unless the client chose the period.
+ * It covers monthly jobs.
+ */
+const newObjectAgeMsMax = 31 * 86_400_000;
 
 export interface ReportDependencies {
   readonly runtime: Runtime;

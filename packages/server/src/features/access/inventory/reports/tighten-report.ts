@@ -21,7 +21,6 @@ import {
   resolveUseTarget,
 } from './evaluate-use.ts';
 import { isCallerVisible } from './format-uses.ts';
-import { companionsSizeMax, pathsPerNarrowedRuleMax } from './limits.ts';
 import { sliceToPage } from './pages.ts';
 import { iteratePolicyCallers } from './policy-uses.ts';
 import { cacheAccess } from './recorded-uses.ts';
@@ -31,6 +30,11 @@ import { iterateDependents } from './dependents.ts';
 import { resolveCandidateAccess } from './holders.ts';
 import type { Access } from './subjects.ts';
 import { listRequestablePolicies } from './access-rules.ts';
+
+/** Maximum number of exact paths that replace a wildcard. More would be harder to review than the wildcard. */
+const pathsPerNarrowedRuleMax = 20;
+/** Maximum size of the policies that `tighten` compares with, in bytes. They take up to twenty times as much memory. */
+const companionsSizeMax = 8 * 1024 * 1024;
 
 /**
  * Proposes the smallest form of a policy that allows its recorded uses and the needs of services, and gives nobody new

@@ -11,11 +11,13 @@ import { findOrigin } from '../../../../request/sources/origin.ts';
 import { checkSources } from '../../../../request/sources/token-sources.ts';
 import { findLeaseOwner, getLeasePath, hasLostPermission } from '../../sources/lease-permission.ts';
 import { listRelatives, type ReportContext } from './context.ts';
-import { credentialsPerImpactMax } from './limits.ts';
 import type { Stage } from './plan.ts';
 import { getRoleKey, listRemovedPolicies } from './planned-changes.ts';
 import { iterateCallers } from './recorded-uses.ts';
 import { readRoles, resolveLogin } from './subjects.ts';
+
+/** Maximum tokens, and maximum leases, that an impact report checks. A routine write waits for that report. */
+const credentialsPerImpactMax = 50_000;
 
 /** A token with its ancestors, and the login from which it derives. */
 export interface TracedToken {

@@ -15,13 +15,15 @@ import {
   type SourceRule,
 } from './evaluate-use.ts';
 import { iterateHolders, type VisibleHolder } from './holders.ts';
-import { rulesPerGrantMax } from './limits.ts';
 import { type Assignment, listAssignments } from './references.ts';
 import { listLoginTemplates, type LoginTemplates } from './login-templates.ts';
 import { type Access, getPolicyKey, resolveAccess } from './subjects.ts';
 import { hasConstraints } from '@lockstep/service/allows-need';
 import { type DirectGrant, findIndirectAccess } from './indirect-access.ts';
 import { isReserved } from './request-rules.ts';
+
+/** Maximum number of rules that explain one principal's access to a path. */
+const rulesPerGrantMax = 10;
 
 /** Lists the principals that can use a path, or any path below it if it ends in a slash. */
 export async function findWhoCan(

@@ -4,17 +4,16 @@ import { encodeTransaction } from '../../../../apply/transaction.ts';
 import { toUsesFactRecord } from '../../../../apply/inventory/engine.ts';
 import type { StoredUse, UseCaller, UseLimits } from '../../../../apply/inventory/facts.generated.ts';
 import { HostRecords } from '../../../../apply/inventory/host-uses.ts';
-import {
-  hostUsesFactVersion,
-  oldestReadFactVersion,
-  useFlushTimeoutMs,
-  useRepeatWindowMs,
-  useResolutionMs,
-} from '../../../../apply/inventory/limits.ts';
+import { useFlushTimeoutMs, useRepeatWindowMs, useResolutionMs } from '../../../../apply/inventory/limits.ts';
 import { isNewerRevision, type PlacedUse, placeUse } from '../../../../apply/inventory/records.ts';
 import type { LogWriter } from '../../../../request/runtime-interfaces.ts';
 import { getCallerTenant, type QueuedUse } from '../../../../request/inventory/use-queue.ts';
 import { getUsesState } from './read-uses.ts';
+
+/** The fact version from which every node stores the uses of a host in one record. */
+const hostUsesFactVersion = 14;
+/** The fact version from which every node stores the oldest version that a caller has read. */
+const oldestReadFactVersion = 15;
 
 /**
  * Stores the uses that the state lacks, in one transaction without expectations. Repeating a batch is harmless.

@@ -7,15 +7,11 @@ import { storedUseCodec, type UseLimits, type UsesFact } from '../../../../apply
 import { allTenants, hostUsesRoot, tenantGapsPrefix, usePrefix } from '../../../../apply/inventory/keys.ts';
 import {
   crowdedUseRetentionMs,
-  deletedSecretIdRetentionMs,
-  firstUseSweepDelayMs,
-  sweptHostsMax,
   sweptShareFraction,
   useResolutionMs,
   useBatchUnitsMax,
   useLimits,
   useRetentionMs,
-  useSweepIntervalMs,
 } from '../../../../apply/inventory/limits.ts';
 import { type CallerUse, getShareFraction } from '../../../../apply/inventory/records.ts';
 import type { LogWriter } from '../../../../request/runtime-interfaces.ts';
@@ -28,6 +24,15 @@ import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import type { Transaction } from '../../../../apply/transaction.ts';
 import { reportedJobAttemptsMin } from '../../../../telemetry/limits.ts';
 import { findMountedEngine } from '../../../../request/routing/resolve-mount.ts';
+
+/** How long a recorded login keeps the accessor of a deleted secret ID. A CI pipeline may create one for each job. */
+const deletedSecretIdRetentionMs = 7 * 86_400_000;
+/** Records of hosts in one page of a sweep. Each can have `hostUnits`, but few do. */
+const sweptHostsMax = 4;
+/** Interval between the leader's scans for uses to remove. */
+const useSweepIntervalMs = 6 * 3_600_000;
+/** Delay of a node's first scan, which must not compete with its start or a failover. */
+const firstUseSweepDelayMs = 10 * 60_000;
 
 /** The placeholder mount ID under which a caller's uses of deleted mounts are merged. */
 const deletedMountId = '(deleted)';

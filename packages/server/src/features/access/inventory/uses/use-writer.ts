@@ -6,15 +6,7 @@ import type { Consensus } from '@lockstep/core/port';
 import { createGap, type GapReason, readCoverage } from '../../../../apply/inventory/coverage.ts';
 import { toUsesFactRecord } from '../../../../apply/inventory/engine.ts';
 import type { Coverage, MemberProgress } from '../../../../apply/inventory/facts.generated.ts';
-import {
-  useBatchHostsMax,
-  useBatchUnitsMax,
-  useFlushDurationMsMax,
-  useFlushIntervalMs,
-  useFlushTimeoutMs,
-  useLimits,
-  useProgressIntervalMs,
-} from '../../../../apply/inventory/limits.ts';
+import { useBatchUnitsMax, useFlushTimeoutMs, useLimits } from '../../../../apply/inventory/limits.ts';
 import type { LogWriter } from '../../../../request/runtime-interfaces.ts';
 import type { UnsavedGap, UseQueue } from '../../../../request/inventory/use-queue.ts';
 import type { UseObserver } from '../../../../request/inventory/use-recorder.ts';
@@ -22,6 +14,18 @@ import { coalesce } from './coalesce.ts';
 import { describeHistory } from './evidence.ts';
 import { getRewoundToMs, getUsesState } from './read-uses.ts';
 import { storeUseBatch } from './store-batch.ts';
+
+/** Maximum hosts in one transaction. Apply rewrites the whole record of each, which can have `hostUnits`. */
+const useBatchHostsMax = 20;
+/** Interval at which a node stores its uses, unless a batch is full earlier. */
+const useFlushIntervalMs = 10_000;
+/** Time after which a flush starts no further batch, so that a report does not wait for another tenant's backlog. */
+const useFlushDurationMsMax = 1_500;
+/**
+ * Interval at which a node without new uses reports its progress.
+ * The gap after a kill starts at most this much earlier.
+ */
+const useProgressIntervalMs = 10 * 60_000;
 
 export interface UseWriterOptions {
   readonly runtime: LogWriter & UseObserver;

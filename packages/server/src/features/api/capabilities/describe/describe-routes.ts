@@ -18,8 +18,11 @@ import {
 import { findUnsupportedRequests } from './unsupported-requests.ts';
 import { describeNodeLocalRoutes } from './node-paths.ts';
 import { getCallScope } from '../../../../request/scope.ts';
-import { pluginDescriptionTimeoutMs, requestDeadlineMs } from '../../../../limits.ts';
+import { requestDeadlineMs } from '../../../../limits.ts';
 import { convertPluginPaths } from './plugin-openapi.ts';
+
+/** Time for a plugin to describe its paths for the OpenAPI document, which otherwise omits them. */
+const pluginDescriptionTimeoutMs = 3_000;
 
 const route = createRouteFactory<never>();
 const operations = ['read', 'list', 'scan', 'write', 'patch', 'delete'] as const;

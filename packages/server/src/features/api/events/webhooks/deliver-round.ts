@@ -12,12 +12,20 @@ import { matchesEventFilter } from '../subscriptions.ts';
 import { getEventDataPath, toPublishedEvent } from '../published-event.ts';
 import { type Progress, type Webhook, webhookFacts } from '../../../../apply/webhooks/facts.generated.ts';
 import type { EventBlock } from '../../../../apply/facts.generated.ts';
-import { webhookRetryDelayMsMax, webhookRetryDelayMsMin, webhookProgressSaveIntervalMs } from './limits.ts';
 import { postWebhookEvent } from './post-event.ts';
 import { webhookProgressStorageKey, readWebhookProgress, readWebhook } from '../../../../apply/webhooks/records.ts';
 import { recordWebhookUse, resolveWebhookAcl } from './webhook-acl.ts';
 import type { PublishedEvent } from '../../../../request/subscription.ts';
 import type { Runtime } from '../../../../request/runtime/runtime.ts';
+
+/** Initial retry delay. It doubles with each failed attempt. */
+const webhookRetryDelayMsMin = 1_000;
+const webhookRetryDelayMsMax = 5 * 60_000;
+/**
+ * Time spent delivering events before the progress is saved. A new leader resends the events delivered since the last
+ * save.
+ */
+const webhookProgressSaveIntervalMs = 1_000;
 
 export interface WebhookDeliveryDependencies {
   readonly runtime: LogWriter & TokenVerifier & Pick<Runtime, 'uses' | 'estimateNowMs'>;

@@ -3,8 +3,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { outboundFetch } from '../../../../outbound-fetch.ts';
 import { toCloudEvent } from '../published-event.ts';
 import type { Webhook } from '../../../../apply/webhooks/facts.generated.ts';
-import { webhookResponseBytesMax } from './limits.ts';
 import type { PublishedEvent } from '../../../../request/subscription.ts';
+
+/** Maximum response size. Only the status is used, but a proxy's error page should fit. */
+export const webhookResponseBytesMax: number = 64 * 1024;
 
 /**
  * Posts an event once, signed as Standard Webhooks specifies. Returns the failure reason, or undefined for a 2xx

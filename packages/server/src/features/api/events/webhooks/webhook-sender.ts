@@ -1,9 +1,14 @@
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { type WebhookDeliveryDependencies, deliverPendingWebhookEvents } from './deliver-round.ts';
-import { webhookPollIntervalMs } from './limits.ts';
 import { readWebhook, readWebhookNames } from '../../../../apply/webhooks/records.ts';
 import { recordWebhookUse, resolveWebhookAcl } from './webhook-acl.ts';
 import type { LeaderTask } from '../../../../background/leader-tasks.ts';
+
+/**
+ * Interval at which the leader checks for new events. It also limits how often delivery progress is written to the Raft
+ * log.
+ */
+const webhookPollIntervalMs = 500;
 
 /** Delivers webhook events. Webhooks are served concurrently, with at most one request in flight per webhook. */
 export function createWebhookTask(runtime: WebhookDeliveryDependencies['runtime'], source: string): LeaderTask {

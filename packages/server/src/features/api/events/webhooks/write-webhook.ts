@@ -8,12 +8,24 @@ import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untruste
 import type { TokenVerifier } from '../../../../request/runtime-interfaces.ts';
 import { eventPathFilterLengthMax, eventTypeFilterLengthMax } from '../limits.ts';
 import type { Webhook, WebhookFact } from '../../../../apply/webhooks/facts.generated.ts';
-import * as limits from './limits.ts';
 import { readWebhookNames, readWebhook } from '../../../../apply/webhooks/records.ts';
 import { resolveWebhookAcl } from './webhook-acl.ts';
 import { sourceVaultTokenIdPrefix } from '../../../../request/authorize/source-vault-identity.ts';
 import { findValidToken } from '../../../../request/authorize/authenticate.ts';
 import { describeOrigin } from '../../../../request/sources/origin.ts';
+
+/** Maximum number of webhooks. The leader matches every event against each one, and holds a connection for each. */
+export const webhooksMax = 32;
+const webhookNameLengthMax = 64;
+/** Minimum and maximum size of a signing key, from the Standard Webhooks specification. */
+const webhookSigningKeyBytesMin = 24;
+const webhookSigningKeyBytesMax = 64;
+/** Default timeout of one request, from connecting to the end of the response. */
+const webhookTimeoutSecondsDefault = 15;
+const webhookTimeoutSecondsMax = 60;
+/** Delivery attempts per event. Retries last about a day by default, and about a week at most. */
+const webhookDeliveryAttemptsDefault = 300;
+const webhookDeliveryAttemptsMax = 2_000;
 
 type Values = FieldValues<typeof webhookFields>;
 
@@ -23,12 +35,12 @@ const defaults = {
   ca: '',
   types: '*',
   pathPrefix: '',
-  timeoutSeconds: limits.webhookTimeoutSecondsDefault,
-  attemptsMax: limits.webhookDeliveryAttemptsDefault,
+  timeoutSeconds: webhookTimeoutSecondsDefault,
+  attemptsMax: webhookDeliveryAttemptsDefault,
 };
 
 export const webhookFields = refuseNulls({
-  name: textField({ description: 'The name of the webhook', required: true, max: limits.webhookNameLengthMax }),
+  name: textField({ description: 'The name of the webhook', required: true, max: webhookNameLengthMax }),
   url: textField({ description: 'Webhook URL: HTTPS, or HTTP to a loopback address' }),
   secret: textField({ description: 'The signing key: whsec_ and 24 to 64 bytes in base64. Never returned' }),
   event_types: textField({
@@ -49,7 +61,7 @@ export const webhookFields = refuseNulls({
   max_attempts: integerField({
     description: 'Attempts before an event is dropped',
     min: 1,
-    max: limits.webhookDeliveryAttemptsMax,
+    max: webhookDeliveryAttemptsMax,
     creationDefault: { value: defaults.attemptsMax },
   }),
 });
@@ -68,8 +80,8 @@ export function writeWebhook(runtime: TokenVerifier, call: Call, values: Values)
   const { name } = values;
   if (!/^[\w.-]+$/.test(name)) throw fieldError('name', 'may contain only letters, digits, "_", "." and "-"');
   const before = readWebhook(state, name);
-  if (before === undefined && readWebhookNames(state).length >= limits.webhooksMax)
-    throw new LockstepError('failed-precondition', `a cluster may have at most ${limits.webhooksMax} webhooks`);
+  if (before === undefined && readWebhookNames(state).length >= webhooksMax)
+    throw new LockstepError('failed-precondition', `a cluster may have at most ${webhooksMax} webhooks`);
   // The webhook takes the policies of the client that edited it last. Otherwise a client could redirect a more
   // privileged webhook to its own server.
   const { policies, entityId, provenance: links } = caller;
@@ -103,8 +115,8 @@ function mergeSettings(
   const key = values.secret === undefined ? current.key : parseSigningKey(values.secret);
   if (key === undefined) throw fieldError('secret', 'is required');
   const timeoutSeconds = values.timeout ?? current.timeoutSeconds;
-  if (timeoutSeconds < 1 || timeoutSeconds > limits.webhookTimeoutSecondsMax)
-    throw fieldError('timeout', `must be from 1s to ${limits.webhookTimeoutSecondsMax}s`);
+  if (timeoutSeconds < 1 || timeoutSeconds > webhookTimeoutSecondsMax)
+    throw fieldError('timeout', `must be from 1s to ${webhookTimeoutSecondsMax}s`);
   const types = values.event_types ?? current.types;
   if (!/^[\w*/-]+$/.test(types)) throw fieldError('event_types', 'must be one pattern, such as kv-v2/*');
   const pathPrefix = values.path ?? current.pathPrefix;
@@ -122,11 +134,10 @@ function mergeSettings(
 
 export function parseSigningKey(secret: string): Secret {
   const key = Buffer.from(/^whsec_([A-Za-z0-9+/]+={0,2})$/.exec(secret.trim())?.[1] ?? '', 'base64');
-  if (key.length >= limits.webhookSigningKeyBytesMin && key.length <= limits.webhookSigningKeyBytesMax)
-    return new Secret(key);
+  if (key.length >= webhookSigningKeyBytesMin && key.length <= webhookSigningKeyBytesMax) return new Secret(key);
   throw fieldError(
     'secret',
-    `must be whsec_ and ${limits.webhookSigningKeyBytesMin} to ${limits.webhookSigningKeyBytesMax} bytes in base64`,
+    `must be whsec_ and ${webhookSigningKeyBytesMin} to ${webhookSigningKeyBytesMax} bytes in base64`,
   );
 }
 

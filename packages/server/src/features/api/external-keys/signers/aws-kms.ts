@@ -3,8 +3,10 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { requireNodeEnvironment } from '@lockstep/contract/node-environment';
 import { secretField } from '@lockstep/contract/secret-fields';
-import { awsRawMessageBytesMax } from '../limits.ts';
 import { type Connection, digestMessage, type SignerPlugin, type SignRequest } from './signer-plugin.ts';
+
+/** AWS KMS accepts only the digest of a longer message. */
+const awsRawMessageBytesMax = 4096;
 
 const tenantRemedy = 'set access_key and secret_key';
 

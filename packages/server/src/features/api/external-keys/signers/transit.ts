@@ -3,8 +3,13 @@ import { booleanField, integerField, isObject, textField } from '@lockstep/contr
 import { redact } from '@lockstep/contract/redact';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
-import { serviceErrorCharsMax, tokenRenewalIntervalMs, tokenRenewalTimeoutMs } from '../limits.ts';
 import { type Connection, digestMessage, type SignerPlugin } from './signer-plugin.ts';
+
+/** Maximum length of a key service's own error text in a message. */
+const serviceErrorCharsMax = 200;
+/** Minimum interval and timeout for renewing the token of a transit config. */
+const tokenRenewalIntervalMs = 60_000;
+const tokenRenewalTimeoutMs = 1_000;
 
 type Fields = { readonly [name: string]: unknown };
 

@@ -14,7 +14,7 @@ import {
 import type { JoinRateLimiter } from '../join-rate-limiter.ts';
 import { type InviteDependencies, readInvitesAndCheckLimit, buildInviteFacts } from '../invite.ts';
 import { deriveJoinKey } from '../join-token.ts';
-import { autoJoinInviteTtlMs, autoJoinRequestLengthMax } from '../limits.ts';
+import { autoJoinInviteTtlMs } from '../limits.ts';
 import {
   type AutoJoinConfig,
   deriveAutoJoinInvitation,
@@ -22,6 +22,9 @@ import {
   type AutoJoinRequest,
   sealAutoJoinResponse,
 } from './protocol.ts';
+
+/** Maximum length of an encrypted, base64-encoded auto-join request, which holds a nonce, a node id and an address. */
+const autoJoinRequestLengthMax = 2_048;
 
 export const autoJoinRequestField = textField({
   description: 'Base64-encoded request, encrypted with the auto-join secret',

@@ -8,8 +8,13 @@ import {
   createPatternSchema,
   createConfigSectionSchema,
 } from '../../../../config-reader.ts';
-import { autoJoinNodesMax, autoJoinSecretLengthMin, replaceAfterMsMin } from '../limits.ts';
+import { replaceAfterMsMin } from '../limits.ts';
 import { type AutoJoinConfig, deriveAutoJoinKeys } from './protocol.ts';
+
+/** Maximum number of nodes in the auto-join list. Covers all voters and a few learners. */
+export const autoJoinNodesMax = 15;
+/** Minimum length of the auto-join secret: 192 bits in base64. */
+const autoJoinSecretLengthMin = 32;
 
 /** Returns the schema of the `auto_join` setting. Paths are relative to the configuration file `file`. */
 export function createAutoJoinSchema(file: string): z.ZodType<AutoJoinConfig> {

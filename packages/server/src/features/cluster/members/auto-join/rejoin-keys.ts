@@ -5,7 +5,9 @@ import type { PeerMessageCipher } from '@lockstep/core/port';
 import { recoveryHistoryStorageKey } from '@lockstep/engine-system/keys';
 import { readRecoveries } from '../../../../apply/recoveries.ts';
 import { type AutoJoinKeys, deriveAutoJoinKeys } from './protocol.ts';
-import { rejoinWindowMs } from '../limits.ts';
+
+/** Time after a promotion in which the region's other nodes may join again without an invitation. */
+const rejoinWindowMs = 7 * 86_400_000;
 
 /**
  * Derives the keys with which a node that a promotion excluded uses the auto-join protocol.

@@ -24,8 +24,11 @@ import { createNodeRouteFactory, type NodeRoute } from '../../../../request/node
 import { findMountedEngine } from '../../../../request/routing/resolve-mount.ts';
 import { hasRefusedLink } from '../../../../request/services/service-links.ts';
 import { requestDeadlineMs } from '../../../../limits.ts';
-import { failbackEntriesPerRequestMax, failbackRequestBytesMax } from './limits.ts';
+import { failbackEntriesPerRequestMax } from './limits.ts';
 import { examineLostTransaction } from './lost-transaction.ts';
+
+/** Maximum size of a request. Fits a batch and an entry of the maximum size, in base64. */
+const failbackRequestBytesMax = 4 * 1024 * 1024;
 
 interface FailbackContext {
   readonly runtime: EngineRunner;

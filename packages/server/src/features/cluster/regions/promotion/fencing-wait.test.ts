@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { createFencingWait } from './fencing-wait.ts';
-import { fencingWaitMsMax } from './limits.ts';
+import { createFencingWait, fencingWaitMsMax } from './fencing-wait.ts';
 
 /** Node 1 is in `east`, and the nodes 2 to 4 are in `west`. */
 function createLeader(primaryRegion: string | undefined) {

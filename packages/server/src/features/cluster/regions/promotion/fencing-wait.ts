@@ -1,7 +1,9 @@
 import type { Consensus } from '@lockstep/core/port';
 import { listRegionMembers, listStandbyRegions } from '@lockstep/core/regions/regions';
-import { fencingWaitMsMax } from './limits.ts';
 import { isMajority } from './plan-promotion.ts';
+
+/** Maximum time for which a restarted leader postpones scheduled jobs while it has not heard from a standby region. */
+export const fencingWaitMsMax = 30_000;
 
 /**
  * Returns a function that tells a leader whether it may start scheduled jobs.

@@ -9,7 +9,7 @@ import { createExcludedNodeError } from '../../members/excluded-node.ts';
 import type { MemberQueries, MemberQuery } from '../../../../background/member-queries.ts';
 import { pause } from '../../members/pause.ts';
 import { PromotionElection, type VoteRequest } from './election.ts';
-import { promotionPollIntervalMs, promotionQueryTimeoutMs } from './limits.ts';
+import { promotionPollIntervalMs } from './limits.ts';
 import {
   describeRefusals,
   isMajority,
@@ -18,6 +18,9 @@ import {
   type StandbyReport,
   type StandbyResponse,
 } from './plan-promotion.ts';
+
+/** Timeout of a query to a member of the same region. A vote takes one fsync. */
+const promotionQueryTimeoutMs = 3_000;
 
 export interface RegionPromoterOptions {
   readonly consensus: Pick<Consensus, 'status' | 'callMember' | 'leaderContactMs'>;

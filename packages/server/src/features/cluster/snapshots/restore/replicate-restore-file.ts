@@ -1,8 +1,10 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import type { Membership } from '@lockstep/core/raft/types';
-import { restoreReplicationRetryMs } from './limits.ts';
 import { formatRestoreResource } from './restore-resource.ts';
+
+/** Delay before retrying a peer that failed to confirm that it stored a restore file. */
+const restoreReplicationRetryMs = 1_000;
 
 export interface RestoreReplicationOptions {
   readonly id: string;

@@ -3,8 +3,10 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { NodeStatusWithMetrics } from '@lockstep/core/node';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { restoreSpaceTimeoutMs } from './limits.ts';
 import { formatRestoreResource, spaceGranted } from './restore-resource.ts';
+
+/** Timeout for a member's response to a request for disk space. The member may first delete a large file. */
+const restoreSpaceTimeoutMs = 20_000;
 
 export interface MemberSpaceOptions {
   readonly status: Pick<NodeStatusWithMetrics, 'id' | 'membership' | 'members' | 'reports'>;

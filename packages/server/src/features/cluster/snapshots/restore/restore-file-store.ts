@@ -6,7 +6,11 @@ import { syncPath } from '@lockstep/platform/files';
 import { savedSnapshotChunkBytes } from '@lockstep/storage/snapshot-archive/limits';
 import { SavedSnapshotParser } from '@lockstep/storage/snapshot-archive/saved-file';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
-import { restoreFileBytesMax, restoreSyncIntervalBytes } from './limits.ts';
+
+/** Maximum size of a snapshot file received from an operator or a peer. Far above any practical state size. */
+const restoreFileBytesMax = 1024 * 1024 * 1024 * 1024;
+/** Bytes of a restore file between syncs. One sync of a whole file would delay the log's syncs for seconds. */
+const restoreSyncIntervalBytes = 16 * 1024 * 1024;
 
 // Files in the restore directory:
 // - `<id>.saved`: a complete, verified file, whose id is its hash.

@@ -12,16 +12,17 @@ import type { DiskBudget } from '@lockstep/storage/disk-budget';
 import { decryptSnapshotFile } from '@lockstep/storage/snapshot-archive/decrypt-snapshot';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { downloadRestoreFile } from './download-restore-file.ts';
-import {
-  freedSpaceDelayMs,
-  restoreDownloadRoundsMax,
-  restoreFileRetentionMs,
-  restorePruneIntervalMs,
-  restoreRetryMs,
-} from './limits.ts';
+import { freedSpaceDelayMs, restoreFileRetentionMs } from './limits.ts';
 import type { RestoreFileStore } from './restore-file-store.ts';
 import { type RestoreResource, spaceGranted } from './restore-resource.ts';
 import { RestoreSpace } from './restore-space.ts';
+
+/** Interval at which a node deletes the restore files that it no longer needs. */
+const restorePruneIntervalMs = 60_000;
+/** Failed downloads of a restore file from all peers, after which a node fetches a peer's restored state instead. */
+const restoreDownloadRoundsMax = 3;
+/** Delay before retrying a restore after a disk error or when no peer has the file. */
+const restoreRetryMs = 1_000;
 
 export interface RestoreInstallerOptions {
   readonly folder: RestoreFileStore;

@@ -1,5 +1,7 @@
 import type { RestoreOutcome } from '@lockstep/contract/restore-rule';
-import { reportedPathsMax } from './limits.ts';
+
+/** Maximum paths that one warning of a restore names. */
+const reportedPathsMax = 100;
 
 const explanations: { readonly [Outcome in RestoreOutcome]: string } = {
   kept: 'these keep their current passwords, keys or bindings, which have changed since the snapshot',

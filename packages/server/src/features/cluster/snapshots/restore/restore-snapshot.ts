@@ -14,12 +14,7 @@ import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import type { SealController } from '../../../../apply/seal-controller.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { requestDeadlineMs } from '../../../../limits.ts';
-import {
-  awaitedMemberUpdatesMax,
-  freedSpaceDelayMs,
-  restoreInstallTimeoutMs,
-  restoreReplicationTimeoutMs,
-} from './limits.ts';
+import { freedSpaceDelayMs, restoreInstallTimeoutMs, restoreReplicationTimeoutMs } from './limits.ts';
 import { type MemberSpaceOptions, releaseMemberSpace, reserveMemberSpace } from './reserve-member-space.ts';
 import type { RestoreFile, RestoreFileStore } from './restore-file-store.ts';
 import type { RestoreInstaller } from './restore-installer.ts';
@@ -31,6 +26,9 @@ import { correctSnapshot, type RestoreTerms } from './correct-snapshot.ts';
 import { openSnapshotKeys } from './snapshot-keys.ts';
 import { type SnapshotKeys, StagedState } from './staged-state.ts';
 import type { EngineRunner } from '../../../../request/runtime-interfaces.ts';
+
+/** Maximum consecutive membership entries for which a restore waits. A new cluster has up to two for each member. */
+const awaitedMemberUpdatesMax = 32;
 
 export interface SnapshotRestorerDependencies extends RestoreSteps {
   readonly runtime: EngineRunner;

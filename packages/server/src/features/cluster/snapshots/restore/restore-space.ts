@@ -1,5 +1,7 @@
 import type { DiskBudget, DiskReservation } from '@lockstep/storage/disk-budget';
-import { restoredDatabaseSizeRatio } from './limits.ts';
+
+/** Size of a restored database as a multiple of its file's size. RocksDB adds indexes and filters. */
+const restoredDatabaseSizeRatio = 1.1;
 
 /**
  * The disk space that a node has reserved for a restore: for the file, and for the database that it builds from the

@@ -17,8 +17,13 @@ import { findValidToken, resolvePermissions } from '../../../../request/authoriz
 import { NestedRequests } from '../../../../request/nested-requests.ts';
 import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../../request/scope.ts';
-import { enrollmentFactVersion, hostsPerRule, listedNamesMax, removeAfterSeconds } from '../limits.ts';
+import { hostsPerRule, listedNamesMax } from '../limits.ts';
 import { findRuleLogin } from '../../../../request/login/enrollment-login.ts';
+
+/** The fact version that introduced enrollment rules. */
+const enrollmentFactVersion = 14;
+/** Bounds of a rule's `remove_after`. The minimum covers those checks, and the time until a host counts as silent. */
+const removeAfterSeconds = { min: 15 * 60, max: 365 * 86_400 } as const;
 
 const route = createRouteFactory<IdentityFact>();
 const path = 'enrollment-rules/:name';

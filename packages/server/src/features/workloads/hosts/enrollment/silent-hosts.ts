@@ -13,9 +13,18 @@ import { getScanState } from '../../../../background/credential-scans.ts';
 import type { StateReader } from '../../../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../../../request/scope.ts';
 import type { Logger } from '../../../../telemetry/log.ts';
-import { generalSilenceMs, removalsPerCheckMax, silenceChecks } from '../limits.ts';
 import { isHostDisabled, isHostSilent, readHostState } from '../read-hosts.ts';
 import { buildBundleReportDeletions, buildRemoval, type Removal } from '../remove-host.ts';
+
+/**
+ * A removal for silence follows `streak` checks at this interval, of which none was over `latenessMs` late. A fleet of
+ * 1,000 hosts reconnects to a busy cluster within that time.
+ */
+const silenceChecks = { intervalMs: 60_000, latenessMs: 120_000, streak: 10 } as const;
+/** Minimum silence before a removal while no host of the namespace reports. Its tokens have ended by then. */
+const generalSilenceMs = 24 * 3_600_000;
+/** Maximum silent hosts that one transaction removes. */
+const removalsPerCheckMax = 32;
 
 interface SilenceRemoval extends Removal {
   readonly removed?: readonly StoredHost[];

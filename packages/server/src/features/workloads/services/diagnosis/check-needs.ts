@@ -21,13 +21,17 @@ import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../
 import { resolveMount } from '../../../../request/routing/resolve-mount.ts';
 import type { Visibility } from '../../../access/inventory/reports/visibility.ts';
 import { findDenial, openMount, type ServiceContext } from './context.ts';
-import { fieldNamesLengthMax, namedFieldsMax } from './limits.ts';
 import { fail, failOnError, type Finding, pass, restoreDerived, warn } from './step.ts';
 import { listLostFields } from '@lockstep/engine-kv/required-fields';
 import { findCertificate, readVersionList } from '@lockstep/engine-public-ca/records';
 import { keyFieldNames } from '@lockstep/engine-public-ca/versions';
 import { createReservedFieldFinder } from '@lockstep/service/reserved-fields';
 import { findRequestViolation } from '../allowed-requests.ts';
+
+/** Maximum field names in the message of a step. */
+const namedFieldsMax = 20;
+/** Maximum total length of the field names that a check returns for one secret. */
+const fieldNamesLengthMax = 32 * 1024;
 
 interface NeedContext extends ServiceContext {
   /** The service's. */

@@ -8,10 +8,13 @@ import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { isScaledIn } from '../../hosts/read-hosts.ts';
 import type { ServiceContext } from './context.ts';
 import type { BoundedList, GroupHost } from './instances.ts';
-import { namedHostsMax, scannedHostsMax } from './limits.ts';
+import { scannedHostsMax } from './limits.ts';
 import { fail, type Finding, pass, warn } from './step.ts';
 import { checkAuthMount } from './check-login.ts';
 import { unknownVersions } from '@lockstep/service/retained-version';
+
+/** Maximum hosts that a check names for one problem. It counts the others. */
+const namedHostsMax = 5;
 
 export async function checkPlace(
   context: ServiceContext,

@@ -19,8 +19,12 @@ import { formatTime } from '../../../access/inventory/reports/context.ts';
 import type { MemberQueries } from '../../../../background/member-queries.ts';
 import type { ServiceContext } from './context.ts';
 import type { GroupHost } from './instances.ts';
-import { recentDenialPeriodMs, reportedDenialsMax } from './limits.ts';
 import { warn } from './step.ts';
+
+/** Maximum denials in a status. */
+const reportedDenialsMax = 50;
+/** Period before a check in which a denial causes a warning. */
+const recentDenialPeriodMs = 3_600_000;
 
 /** The history of each member, or undefined for one that did not answer. */
 export type MemberDenials = readonly (ServiceDenialHistory | undefined)[];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { retainedVersionsMax } from '../../hosts/limits.ts';
+import { retainedVersionsMax } from '../../hosts/host-reports.ts';
 import type { ServiceContext } from './context.ts';
 import { listGroupHosts } from './instances.ts';
 import { scannedHostsMax } from './limits.ts';

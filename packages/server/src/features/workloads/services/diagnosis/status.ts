@@ -16,14 +16,16 @@ import { iterateUsesOfCaller } from '../../../access/inventory/uses/read-uses.ts
 import type { ServiceContext } from './context.ts';
 import { formatDenials, type MemberDenials } from './denials.ts';
 import { type GroupHost, listCallers, listGroupHosts } from './instances.ts';
-import {
-  leasesPerTokenCountedMax,
-  notedGapPeriodMs,
-  reportedInstancesMax,
-  scannedCredentialsMax,
-  scannedHostsMax,
-  scannedUsesMax,
-} from './limits.ts';
+import { scannedHostsMax, scannedUsesMax } from './limits.ts';
+
+/** Maximum tokens of an auth mount, and leases of a service, that are counted. There is no index by role. */
+const scannedCredentialsMax = 30_000;
+/** Maximum instances in a status. */
+const reportedInstancesMax = 500;
+/** Period before a status in which a gap of the access inventory is noted. An instance logs in at least once a day. */
+const notedGapPeriodMs = 24 * 3_600_000;
+/** Maximum leases of one token that are counted, with one range read. */
+const leasesPerTokenCountedMax = 1_000;
 
 /** The uses of one host, or of all pods or jobs. Times are in milliseconds since the Unix epoch. */
 interface Activity {

@@ -13,8 +13,15 @@ import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import { getCallScope, getTenantId, isWithin, type Scope } from '../../../../request/scope.ts';
 import { Visibility } from '../../../access/inventory/reports/visibility.ts';
 import { listServiceNames } from '../read-services.ts';
-import { examinedServicesMax, requestCheckMsMax, requestDutyCycle, resultAgeMsMax } from './limits.ts';
+import { requestDutyCycle } from './limits.ts';
 import { scanServiceScopes, startScan, type Verdict } from './scan.ts';
+
+/** Time after a request's arrival at which it starts no more checks. The next request continues. */
+const requestCheckMsMax = 2_000;
+/** Age at which a result no longer stands in for a check. */
+const resultAgeMsMax = 5 * 60_000;
+/** Maximum services that one request examines, and results that a node keeps. */
+const examinedServicesMax = 20_000;
 
 const routePath = 'sys/service-health';
 const fields = {

@@ -13,7 +13,13 @@ import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import { isNamespaceLive, readScope, type Scope } from '../../../../request/scope.ts';
 import { checkService, stepKinds } from '../diagnosis/check.ts';
 import { createServiceContext, type SharedReads } from '../diagnosis/context.ts';
-import { messageLengthMax, sharedReadsMsMax, sliceMs } from './limits.ts';
+
+/** Time for which a scan runs between two pauses. */
+const sliceMs = 20;
+/** Time for which the checks of a scan share what they have read of a host group. */
+const sharedReadsMsMax = 5_000;
+/** Maximum length of a result's message, which bounds that memory and the response. */
+const messageLengthMax = 300;
 
 export type Verdict = Pick<ServiceResult, 'result' | 'message'>;
 

@@ -13,7 +13,6 @@ import { readRevisions, readRolloutProgress } from '../../../../apply/services/r
 import { formatHost, isScaledIn, readHostState } from '../../hosts/read-hosts.ts';
 import { getScanState } from '../../../../background/credential-scans.ts';
 import type { StoredService } from '../read-services.ts';
-import { announcedRoundsMax, maxParallelDefault, revisionsMax, slotsMax, slotTimeoutMs } from './limits.ts';
 import {
   buildNewestRevision,
   classifySecret,
@@ -26,6 +25,19 @@ import {
   withCreationTimes,
 } from './revisions.ts';
 import type { EnrolledHost } from '@lockstep/reports/service-reports';
+
+/** Time after which a slot without a result halts its revision. */
+const slotTimeoutMs = 5 * 60_000;
+/** The default of `rollout.max_parallel`, as for a Kubernetes deployment. */
+const maxParallelDefault = '25%';
+/** Maximum slots of a service, whatever its `max_parallel`. Each change of a slot stores all of them. */
+const slotsMax = 100;
+/** Revisions that a service keeps. A host that runs an earlier one is treated as a starting host. */
+const revisionsMax = 8;
+/**
+ * Maximum rounds of slots for which events wake the hosts. In a longer rollout, they find free slots by revalidation.
+ */
+const announcedRoundsMax = 10;
 
 /** Returns the hosts that take part. */
 type ListHosts = () => Promise<readonly Pick<EnrolledHost, 'group' | 'state'>[]>;
