@@ -9,7 +9,7 @@ import { join, posix } from 'node:path';
 import protobuf from 'protobufjs';
 import { writeApiFiles } from './generate-api.ts';
 import { loadProtos, listProtoFiles } from './proto-lock.ts';
-import { lineWidth, repositoryRoot } from './source-tree.ts';
+import { getSpecifier, lineWidth, repositoryRoot } from './source-tree.ts';
 
 /** Maps each supported protobuf scalar type to [suffix of its codec function in `wire.ts`, TypeScript type]. */
 const scalars: { readonly [type: string]: readonly [string, string] } = {
@@ -148,8 +148,7 @@ function importMessage(type: protobuf.Type, addImport: AddImport): void {
 }
 
 function specifier(importer: string, target: string): string {
-  if (importer.split('/')[1] !== target.split('/')[1])
-    return target.replace(/^packages\/([^/]+)\/src\/(.*)\.ts$/, '@lockstep/$1/$2');
+  if (importer.split('/')[1] !== target.split('/')[1]) return getSpecifier(target);
   const relative = posix.relative(posix.dirname(importer), target);
   return relative.startsWith('.') ? relative : `./${relative}`;
 }

@@ -98,6 +98,13 @@ export function resolveImport(from: string, specifier: string): string | undefin
   return folders.map(toPath).find((path) => existsSync(join(repositoryRoot, path))) ?? toPath('');
 }
 
+/** Returns the specifier with which another package imports a module of `packages/`. */
+export function getSpecifier(path: string): string {
+  const [, member = '', , ...parts] = path.replace(/\.ts$/, '').split('/');
+  const isOmitted = member === 'contract' && contractFolders.includes(parts[0] ?? '');
+  return posix.join('@lockstep', member, ...parts.slice(isOmitted ? 1 : 0));
+}
+
 /** Reports whether the file is a test or a test fixture. */
 export function isTestFile(path: string): boolean {
   return /\.(test|fixture)\.(tsx?|mjs)$/.test(path);

@@ -111,7 +111,7 @@ async function recordForwarding({ record }: ScenarioContext): Promise<void> {
         mount: 'declared',
         path,
         key: Secret.fromText('key'),
-        values: [{ name: 'password', hash: Secret.fromText('00') }],
+        values: [{ name: 'password', hash: Secret.fromText('00'), isUnconfirmed: false }],
       }),
     ),
     systemFacts.encode({ type: 'declaredValuesDeleted', mount: 'declared', paths: ['users/gone'] }),
