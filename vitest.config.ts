@@ -5,7 +5,16 @@ import { suiteFolders } from './scripts/ci/steps.ts';
 import { listSuiteTestFiles } from './scripts/test-suites.ts';
 import { pollIntervalMs, waitTimeoutMs } from './test/support/wait.ts';
 
-const sharingSuites = ['unit', 'integration', 'linux', 'slow', 'cluster', 'procedures'];
+const sharingSuites = [
+  'unit',
+  'integration',
+  'linux',
+  'slow',
+  'cluster',
+  'procedures',
+  'extended-slow',
+  'extended-procedures',
+];
 /** Each file of these suites starts up to six nodes, or shares one installation. */
 const serialSuites = ['install', 'regions', 'region-drill'];
 const otherSuites = Object.keys(suiteFolders).filter(

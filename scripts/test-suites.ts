@@ -1,5 +1,6 @@
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
+import { dividedSuites, gateFiles } from './ci/gate-files.ts';
 import { suiteFolders } from './ci/steps.ts';
 import { listFilesByExtension, repositoryRoot } from './source-tree.ts';
 
@@ -47,5 +48,6 @@ export function getSuiteName(file: string): string {
     .flatMap(([suite, folders]) => folders.map((folder) => ({ suite, folder })))
     .filter(({ folder }) => file.startsWith(`${folder}/`))
     .sort((a, b) => b.folder.length - a.folder.length);
-  return /\.([\w-]+)\.test\.ts$/.exec(file)?.[1] ?? innermost?.suite ?? 'unit';
+  const suite = /\.([\w-]+)\.test\.ts$/.exec(file)?.[1] ?? innermost?.suite ?? 'unit';
+  return dividedSuites.includes(suite) && !gateFiles.includes(file) ? `extended-${suite}` : suite;
 }

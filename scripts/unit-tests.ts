@@ -82,9 +82,9 @@ function countModule(module: TestModule): UnitTestCounts {
   // Many files start their nodes while they are imported.
   const { collectDuration, duration } = module.diagnostic();
   const seconds = ((collectDuration + duration) / 1000).toFixed(1);
-  console.log(
-    `${failed > 0 ? 'FAIL' : 'ok  '}  ${file}  ${tally.filter((part) => part !== '').join(', ')}, ${seconds} s`,
-  );
+  const { cpuSeconds } = module.meta();
+  const parts = [...tally, `${seconds} s`, cpuSeconds === undefined ? '' : `${cpuSeconds.toFixed(1)} CPU s`];
+  console.log(`${failed > 0 ? 'FAIL' : 'ok  '}  ${file}  ${parts.filter((part) => part !== '').join(', ')}`);
   if (failed > 0) saveNodeLogs(getTestLogFolder(module.moduleId), join('dist', 'test-logs', file));
   return { passed, failed, skipped };
 }
@@ -148,7 +148,7 @@ if (resultFile === undefined) {
 }
 // Unit and integration tests wait about half of the time. The other suites run clusters, whose idle nodes each use a
 // tenth of a core. Two such files on a core leave no time to start a node or to send heartbeats.
-const waitingSuites = new Set([...defaultSuites, 'slow']);
+const waitingSuites = new Set([...defaultSuites, 'slow', 'extended-slow']);
 const clusterFiles = listSuiteTestFiles(Object.keys(suiteFolders).filter((suite) => !waitingSuites.has(suite)));
 const filesPerCore = clusterFiles.some((file) => paths.some((path) => file.includes(path))) ? 1 : 2;
 const vitest = await startVitest('test', paths, {

@@ -6,14 +6,16 @@ import type { Step } from './step.ts';
 
 export type Outcome = Pick<Result, 'passed' | 'failed' | 'excerpt'>;
 
-/** The wall time of one test file, while other files ran. */
-export interface FileDuration {
+/** The CPU time of one test file. */
+export interface FileCost {
   readonly file: string;
-  readonly seconds: number;
+  readonly cpuSeconds: number;
 }
 
-export type Execution = Outcome & { readonly files: readonly FileDuration[] };
+export type Execution = Outcome & { readonly cpuSeconds: number; readonly files: readonly FileCost[] };
 
+/** Runs the command `$0`, and writes the CPU time of its processes to descriptor 3. */
+const timedScript = '/bin/sh -c "$0" 3>&-; status=$?; times >&3; exit $status';
 /** Time that a step's processes have to clean up after SIGTERM. */
 const stopGraceMs = 20_000;
 const excerptLinesMax = 40;
@@ -21,9 +23,16 @@ const excerptColumnsMax = 200;
 
 /** Runs a step in its own process group, and prints its output. `signal` or the time limit stops the whole group. */
 export async function executeStep(step: Step, env: NodeJS.ProcessEnv, signal: AbortSignal): Promise<Execution> {
-  const child = spawn('/bin/sh', ['-c', step.command], { detached: true, stdio: ['ignore', 'pipe', 'pipe'], env });
+  const child = spawn('/bin/sh', ['-c', timedScript, step.command], {
+    detached: true,
+    stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
+    env,
+  });
+  const outputs = [child.stdout, child.stderr].filter((output) => output !== null);
+  let times = '';
+  child.stdio[3]?.on('data', (chunk) => (times += chunk));
   const lines: string[] = [];
-  for (const input of [child.stdout, child.stderr])
+  for (const input of outputs)
     createInterface({ input }).on('line', (line) => {
       lines.push(line);
       console.log(`${step.name}: ${line}`);
@@ -35,8 +44,7 @@ export async function executeStep(step: Step, env: NodeJS.ProcessEnv, signal: Ab
     grace = setTimeout(() => {
       signalGroup(child, 'SIGKILL');
       // A process outside the group can keep the pipes open.
-      child.stdout.destroy();
-      child.stderr.destroy();
+      for (const output of outputs) output.destroy();
     }, stopGraceMs);
   };
   let failure: string | undefined;
@@ -52,14 +60,21 @@ export async function executeStep(step: Step, env: NodeJS.ProcessEnv, signal: Ab
   clearTimeout(grace);
   signalGroup(child, 'SIGKILL');
   if (failure !== undefined) lines.push(`FAIL  ${failure}`);
-  return { ...countTests(lines, code === 0 && failure === undefined), files: readFileDurations(lines) };
+  const outcome = countTests(lines, code === 0 && failure === undefined);
+  return { ...outcome, cpuSeconds: sumTimes(times), files: readFileCosts(lines) };
+}
+
+/** Adds the figures that the shell's `times` prints, such as `1m2.50s`. */
+function sumTimes(text: string): number {
+  const figures = [...text.matchAll(/(\d+)m([\d.]+)s/g)];
+  return figures.reduce((sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds), 0);
 }
 
 /** Reads the line that `unit-tests.ts` prints for each file. */
-function readFileDurations(lines: readonly string[]): readonly FileDuration[] {
+function readFileCosts(lines: readonly string[]): readonly FileCost[] {
   return lines.flatMap((line) => {
-    const [, file, seconds] = /^(?:ok|FAIL) +(\S+\.test\.ts) .*, ([\d.]+) s$/.exec(line) ?? [];
-    return file === undefined ? [] : { file, seconds: Number(seconds) };
+    const [, file, seconds] = /^(?:ok|FAIL) +(\S+\.test\.ts) .*, ([\d.]+) CPU s$/.exec(line) ?? [];
+    return file === undefined ? [] : { file, cpuSeconds: Number(seconds) };
   });
 }
 

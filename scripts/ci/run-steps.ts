@@ -1,11 +1,11 @@
 import { constants } from 'node:os';
-import { executeStep, type Execution, type FileDuration, type Outcome } from './execute-step.ts';
+import { executeStep, type Execution, type FileCost, type Outcome } from './execute-step.ts';
 import { buildStepEnvironment, findMissingPrerequisites } from './prerequisites.ts';
 import { readResults, saveResult } from './results.ts';
 import type { Step } from './step.ts';
 import { listWrittenFiles, readWorkingTree } from './working-tree.ts';
 
-const slowestFilesMax = 10;
+const costliestFilesMax = 10;
 
 interface RunOptions {
   readonly resultsFolder: string;
@@ -32,13 +32,13 @@ export async function runSteps(steps: readonly Step[], { resultsFolder, jobs, re
     console.log(`== ${name}: not run: ${reason}`);
     fail(name, `not run: ${reason}`);
   }
-  const durations: FileDuration[] = [];
+  const costs: FileCost[] = [];
   await schedule(listPending(), jobs, async (step) => {
     if (signal.aborted) return;
     try {
       const outcome = await runAndRecord(step, resultsFolder, signal);
       if (outcome !== undefined) outcomes.set(step.name, outcome);
-      durations.push(...(outcome?.files ?? []));
+      costs.push(...(outcome?.files ?? []));
     } catch (error) {
       fail(step.name, String(error));
     }
@@ -48,7 +48,7 @@ export async function runSteps(steps: readonly Step[], { resultsFolder, jobs, re
   const passed = steps.filter((step) => !repeated.includes(step) && outcomes.get(step.name)?.failed === 0);
   if (passed.some((step) => readResults(resultsFolder, finalTree, step).at(-1)?.failed !== 0))
     fail('working tree', 'the files changed, so some results do not apply to this tree; repeat the command');
-  printSlowestFiles(durations);
+  printCostliestFiles(costs);
   const code = printTotals(outcomes) ? 0 : 1;
   return signal.aborted ? Number(signal.reason) : code;
 }
@@ -82,10 +82,16 @@ async function runAndRecord(step: Step, folder: string, signal: AbortSignal): Pr
   const seed = String(Number.parseInt(before.hash.slice(0, 7), 16));
   console.log(`== ${name}: ${command.replaceAll('$SEED', seed)}`);
   const startedMs = performance.now();
-  const { files, ...outcome } = await executeStep(step, { ...buildStepEnvironment(step), SEED: seed }, signal);
+  const { files, cpuSeconds, ...outcome } = await executeStep(
+    step,
+    { ...buildStepEnvironment(step), SEED: seed },
+    signal,
+  );
   if (signal.aborted) return undefined;
   const seconds = Math.round((performance.now() - startedMs) / 1000);
-  console.log(`== ${name}: ${outcome.passed} passed, ${outcome.failed} failed, ${seconds} s`);
+  console.log(
+    `== ${name}: ${outcome.passed} passed, ${outcome.failed} failed, ${seconds} s, ${Math.round(cpuSeconds)} CPU s`,
+  );
   const after = readWorkingTree(process.cwd());
   const written = listWrittenFiles(before, after);
   const isRestored = (file: string): boolean => step.buildsRelease === true && file.endsWith('/package.json');
@@ -93,13 +99,13 @@ async function runAndRecord(step: Step, folder: string, signal: AbortSignal): Pr
   if (after.hash === before.hash && written.every(isRestored))
     saveResult(folder, { ...run, ...outcome, explanation: '' });
   else console.log(`== ${name}: the result is not stored, because files changed: ${written.slice(0, 5).join(', ')}`);
-  return { ...outcome, files };
+  return { ...outcome, cpuSeconds, files };
 }
 
-function printSlowestFiles(durations: readonly FileDuration[]): void {
-  if (durations.length > 0) console.log('== slowest files');
-  for (const { file, seconds } of durations.toSorted((a, b) => b.seconds - a.seconds).slice(0, slowestFilesMax))
-    console.log(`${seconds.toFixed(1).padStart(7)} s  ${file}`);
+function printCostliestFiles(costs: readonly FileCost[]): void {
+  if (costs.length > 0) console.log('== costliest files');
+  for (const { file, cpuSeconds } of costs.toSorted((a, b) => b.cpuSeconds - a.cpuSeconds).slice(0, costliestFilesMax))
+    console.log(`${cpuSeconds.toFixed(1).padStart(7)} CPU s  ${file}`);
 }
 
 /** Repeats the failures, because a CI service may show only the end of the output. Reports whether the run passed. */

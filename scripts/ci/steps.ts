@@ -43,11 +43,11 @@ const rows: readonly Row[] = [
   { name: 'tests', part: 'suites', tier: 'quick', limitMinutes: 30, isAlone: true,
     command: 'npm test', suites: { unit: ['test/simulator/scenarios'], integration: ['test/integration'] } },
   { name: 'slow', part: 'suites', tier: 'gate', limitMinutes: 30, isAlone: true,
-    summary: 'Run the integration tests that are too slow for npm test',
+    summary: 'Run the slow tests of lost data and of access; scripts/ci/gate-files.ts lists them',
     suites: { slow: [] } },
   // The gate runs two of these steps at once. The procedures mostly wait, so the steps that only compute follow them.
   { name: 'procedures', part: 'suites', tier: 'gate', limitMinutes: 45,
-    summary: 'Test joining, restore, recovery and upgrade with node processes',
+    summary: 'Run the procedures that test lost data and access, such as a restore',
     suites: { procedures: [] } },
   { name: 'model', part: 'suites', tier: 'gate', limitMinutes: 15,
     summary: 'Compare the stores on disk with in-memory models, through compactions and kills',
@@ -64,6 +64,13 @@ const rows: readonly Row[] = [
     suites: { linux: [] } },
   { name: 'demo', part: 'suites', tier: 'gate', limitMinutes: 10,
     command: 'npm run demo' },
+
+  { name: 'extended-slow', part: 'extended', tier: 'full', limitMinutes: 30, isAlone: true,
+    summary: 'Run the slow tests that the gate omits',
+    suites: { 'extended-slow': [] } },
+  { name: 'extended-procedures', part: 'extended', tier: 'full', limitMinutes: 45,
+    summary: 'Run the procedures that the gate omits, such as joining and upgrading',
+    suites: { 'extended-procedures': [] } },
 
   { name: 'console', part: 'suites', tier: 'full', limitMinutes: 15, privilege: 'namespaces',
     summary: 'Test the web console',
@@ -181,6 +188,8 @@ const rows: readonly Row[] = [
     test: 'cluster', options: '--workers 2' },
   { name: 'worker-procedures', part: 'workers', tier: 'long', limitMinutes: 60, isAlone: true,
     test: 'procedures', options: '--workers 2' },
+  { name: 'worker-extended', part: 'workers', tier: 'long', limitMinutes: 60, isAlone: true,
+    test: 'extended-procedures', options: '--workers 2' },
   { name: 'worker-chaos', part: 'workers', tier: 'long', limitMinutes: 20,
     test: 'chaos', options: '--seed $SEED --workers 2' },
   { name: 'worker-revocation', part: 'workers', tier: 'long', limitMinutes: 45,
@@ -293,7 +302,8 @@ export const systemTests: Tasks = Object.fromEntries(
 
 /**
  * The folders of each suite, relative to the repository root. A file named `NAME.SUITE.test.ts` belongs to that suite
- * in any folder. Another file belongs to the suite of its innermost listed folder, or to `unit`.
+ * in any folder, or to `extended-SUITE` if `gate-files.ts` omits it. Another file belongs to the suite of its innermost
+ * listed folder, or to `unit`.
  */
 export const suiteFolders: SuiteFolders = Object.fromEntries(rows.flatMap(({ suites = {} }) => Object.entries(suites)));
 

@@ -41,3 +41,7 @@ test.each(rows)('$name cites existing tests and their steps', ({ tests, steps })
   expect(links.filter(({ text, file }) => !read(file).includes(text))).toEqual([]);
   expect(steps).toBe([...new Set(links.map(({ file }) => `\`${findStep(file)}\``))].join(', '));
 });
+
+test('the gate runs every slow test and procedure that the page cites', () => {
+  expect(rows.filter(({ steps }) => steps.includes('extended')).map(({ name }) => name)).toEqual([]);
+});

@@ -62,11 +62,19 @@ test('stops its steps when interrupted, resumes a tier, and repeats the plain ga
   expect([run().status, run('a').status, sh('cat ../runs')]).toEqual([0, 0, 'aaa']);
 });
 
-test('prints the ten slowest files of all steps before the totals', () => {
-  const print = (seconds: string) => `for n in ${seconds}; do echo "ok    $n.test.ts  1 passed, $n.5 s"; done`;
+test('prints the ten costliest files of all steps before the totals', () => {
+  const print = (seconds: string) =>
+    `for n in ${seconds}; do echo "ok    $n.test.ts  1 passed, 99.0 s, $n.5 CPU s"; done`;
   const { stdout } = createCheckout({ command: print('1 3 5 7 9 11') }, { command: print('2 4 6 8 10 12') }).run();
-  const slowest = [12, 11, 10, 9, 8, 7, 6, 5, 4, 3].map((n) => `${n}.5 s  ${n}.test.ts`);
-  expect(stdout.trim().split(/\n */).slice(-12)).toEqual(['== slowest files', ...slowest, '2 passed, 0 failed']);
+  const costliest = [12, 11, 10, 9, 8, 7, 6, 5, 4, 3].map((n) => `${n}.5 CPU s  ${n}.test.ts`);
+  expect(stdout.trim().split(/\n */).slice(-12)).toEqual(['== costliest files', ...costliest, '2 passed, 0 failed']);
+});
+
+test("prints the CPU time of a step's processes, and not the time for which they wait", () => {
+  const spin = `${process.execPath} -e 'while (process.cpuUsage().user < 1e6);'`;
+  const { stdout } = createCheckout({ command: `${spin}; true` }, { command: 'sleep 1' }).run();
+  expect(stdout).toMatch(/^== a: .* s, [1-9]\d* CPU s$/m);
+  expect(stdout).toMatch(/^== b: .* s, 0 CPU s$/m);
 });
 
 test('fails a step at its time limit, and does not run a step whose tool is missing', () => {

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
+import { gateFiles } from '../../scripts/ci/gate-files.ts';
 import { selectSteps } from '../../scripts/ci/step.ts';
 import { defaultSuites, steps, suiteFolders, systemTests } from '../../scripts/ci/steps.ts';
 import { allowedSkipCountsByFile, listSuiteTestFiles } from '../../scripts/test-suites.ts';
@@ -11,7 +12,7 @@ const files = listFilesByExtension(['.test.ts']);
 const paths = Object.values(suiteFolders).flat();
 
 test('every listed path matches a test file', () => {
-  const listed = [...paths, ...Object.keys(allowedSkipCountsByFile)];
+  const listed = [...paths, ...gateFiles, ...Object.keys(allowedSkipCountsByFile)];
   expect(listed.filter((path) => !files.some((file) => `${file}/`.startsWith(`${path}/`)))).toEqual([]);
 });
 

@@ -8,6 +8,12 @@ export function readCpuSeconds(pid: number): number | undefined {
   return readStatSeconds(`/proc/${pid}/stat`);
 }
 
+/** Returns the CPU time of this process. On Linux, it includes that of the child processes that have exited. */
+export function readOwnCpuSeconds(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e6 + (readStatSeconds('/proc/self/stat', 'children') ?? 0);
+}
+
 /**
  * Returns the CPU time of a process's current threads, which the scheduler counts in nanoseconds (Linux,
  * Documentation/scheduler/sched-stats.rst). Throws if it is unavailable.
@@ -54,10 +60,11 @@ function readIfPresent(file: string): string | undefined {
   }
 }
 
-function readStatSeconds(file: string): number | undefined {
+function readStatSeconds(file: string, whose: 'own' | 'children' = 'own'): number | undefined {
   const stat = readIfPresent(file);
   if (stat === undefined) return undefined;
   // The second field, the command name, may contain spaces, so parse from its closing parenthesis (see proc(5)).
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
+  const [user, system] = fields.slice(whose === 'own' ? 11 : 13);
+  return (Number(user) + Number(system)) / ticksPerSecond;
 }

@@ -3,9 +3,24 @@ import { flushCompileCache } from 'node:module';
 import { registerModuleResolver } from '@lockstep/server/module-resolver';
 import { afterAll, expect, vi } from 'vitest';
 import { getTestLogFolder } from '../../scripts/test-suites.ts';
+import { readOwnCpuSeconds } from './cpu-time.ts';
 import { reuseThreads } from './reuse-threads.ts';
 import { useBundledThreads } from './bundled-threads.ts';
 import { repeatedPolls } from './wait.ts';
+
+declare module 'vitest' {
+  interface TaskMeta {
+    /** The CPU time of a test file, from before its import to after its last hook. */
+    cpuSeconds?: number;
+  }
+}
+
+const startCpuSeconds = readOwnCpuSeconds();
+// Hooks run in reverse order, so this one follows those that stop the file's nodes.
+// oxlint-disable-next-line no-empty-pattern -- Vitest requires a pattern for the fixtures.
+afterAll(({}, file) => {
+  file.meta.cpuSeconds = readOwnCpuSeconds() - startCpuSeconds;
+});
 
 const registered = Symbol.for('lockstep.module-resolver');
 if (!Reflect.has(globalThis, registered)) {
