@@ -13,7 +13,7 @@ export function isConsoleBuilt() {
 }
 
 /** Runs Vite with the given Node executable. Returns the error output if the build fails. */
-export function buildConsole(node) {
+export function buildConsole(/** @type {string} */ node) {
   const expected = hashSources();
   const builder = join(folder, 'node_modules', 'vite', 'bin', 'vite.js');
   // Skip the build if Vite is not installed.

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { describeUnsuitableLibc, fail, findNode, installPackages, isRunningNodeSupported } from './toolchain.mjs';
+import { describeUnsuitableLibc, fail, installPackages, isRunningNodeSupported } from './toolchain.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const sources = ['LICENSE', 'package.json', 'packages', 'pnpm-lock.yaml', 'pnpm-workspace.yaml', 'protos', 'scripts'];
@@ -24,14 +24,14 @@ function main() {
   const workspace = realpathSync.native(mkdtempSync(join(tmpdir(), 'lockstep-install-')));
   process.on('exit', () => rmSync(workspace, { recursive: true, force: true, maxRetries: 3 }));
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
-  const filter = (path) => !/^(node_modules|dist)$|\.test\.tsx?$/.test(basename(path));
+  const filter = (/** @type {string} */ path) => !/^(node_modules|dist)$|\.test\.tsx?$/.test(basename(path));
   for (const name of sources) cpSync(join(root, name), join(workspace, name), { recursive: true, filter });
   removeUnneededDependencies(workspace);
-  installPackages(workspace, ['--frozen-lockfile', '--ignore-scripts', '--loglevel=error']);
+  const node = installPackages(workspace, ['--frozen-lockfile', '--ignore-scripts', '--loglevel=error']);
   // The build records the checkout's commit.
   const env = { ...process.env, GIT_DIR: join(root, '.git'), GIT_WORK_TREE: root };
   const args = [join(workspace, 'scripts/package/install-cli.ts'), ...(prefix === undefined ? [] : [prefix])];
-  process.exitCode = spawnSync(findNode(workspace), args, { env, stdio: 'inherit' }).status ?? 1;
+  process.exitCode = spawnSync(node, args, { env, stdio: 'inherit' }).status ?? 1;
 }
 
 function parsePrefix() {
@@ -44,19 +44,21 @@ function parsePrefix() {
 }
 
 /** Removes each from its package.json and from the lock file, so that the others keep their versions and hashes. */
-function removeUnneededDependencies(workspace) {
+function removeUnneededDependencies(/** @type {string} */ workspace) {
   const lockFile = join(workspace, 'pnpm-lock.yaml');
-  const [head, importers, tail] = readFileSync(lockFile, 'utf8').split(/(?<=^importers:\n)|(?=^packages:\n)/m);
+  const [head, importers = '', tail] = readFileSync(lockFile, 'utf8').split(/(?<=^importers:\n)|(?=^packages:\n)/m);
   const kept = importers.split(/(?=^ {2}\S)/m).flatMap((importer) => {
     const member = /^ {2}(\S+):/.exec(importer)?.[1];
     if (member === undefined) return importer;
-    return member === '.' || sources.includes(member.split('/')[0]) ? pruneMember(workspace, member, importer) : [];
+    return member === '.' || sources.includes(member.split('/')[0] ?? '')
+      ? pruneMember(workspace, member, importer)
+      : [];
   });
   writeFileSync(lockFile, [head, ...kept, tail].join(''));
 }
 
 /** Rewrites a member's package.json, and returns the new text of its entry in the lock file. */
-function pruneMember(workspace, member, importer) {
+function pruneMember(/** @type {string} */ workspace, /** @type {string} */ member, /** @type {string} */ importer) {
   const file = join(workspace, member, 'package.json');
   const manifest = JSON.parse(readFileSync(file, 'utf8'));
   const removed = new Set();
@@ -72,7 +74,7 @@ function pruneMember(workspace, member, importer) {
     .replaceAll(/^( {4}\w+:)\n(?! {6})/gm, '$1 {}\n');
 }
 
-function isNeeded(member, kind, name) {
+function isNeeded(/** @type {string} */ member, /** @type {string} */ kind, /** @type {string} */ name) {
   if (member !== '.') return kind !== 'devDependencies' && !serverDependencies.test(name);
   return kind === 'optionalDependencies' ? !isRunningNodeSupported() : buildTools.includes(name);
 }

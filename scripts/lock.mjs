@@ -9,6 +9,8 @@ const lockPollMs = 100;
  * Blocks until this process holds the lock `folder`, and calls `onWait` once if another holds it.
  * A held lock contains one file, which is named after its owner's PID.
  *
+ * @param {string} folder
+ * @param {() => unknown} onWait
  * @returns A function that releases the lock. The end of the process also releases it.
  */
 export function takeLock(folder, onWait = () => undefined) {
@@ -23,7 +25,7 @@ export function takeLock(folder, onWait = () => undefined) {
   return release;
 }
 
-function tryLock(folder) {
+function tryLock(/** @type {string} */ folder) {
   mkdirSync(dirname(folder), { recursive: true });
   const draft = mkdtempSync(`${folder}-`);
   writeFileSync(join(draft, String(process.pid)), '');
@@ -35,7 +37,7 @@ function tryLock(folder) {
     return true;
   } catch (error) {
     rmSync(draft, { recursive: true });
-    if (error.code !== 'ENOTEMPTY' && error.code !== 'EEXIST') throw error;
+    if (!['ENOTEMPTY', 'EEXIST'].includes(Object(error).code)) throw error;
     // A process in a restarted container can have the PID of the previous owner.
     for (const owner of readdirSync(folder))
       if (Number(owner) === process.pid || !isRunning(Number(owner))) rmSync(join(folder, owner), { force: true });
@@ -43,11 +45,11 @@ function tryLock(folder) {
   }
 }
 
-function isRunning(pid) {
+function isRunning(/** @type {number} */ pid) {
   try {
     return process.kill(pid, 0);
   } catch (error) {
     // The process runs as another user.
-    return error.code === 'EPERM';
+    return Object(error).code === 'EPERM';
   }
 }

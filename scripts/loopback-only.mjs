@@ -18,19 +18,20 @@ localAddresses.addAddress('::1', 'ipv6');
 for (const { address, family } of Object.values(networkInterfaces()).flatMap((addresses = []) => addresses))
   localAddresses.addAddress(address, family === 'IPv6' ? 'ipv6' : 'ipv4');
 
-const isRemoteName = (host) =>
+const isRemoteName = (/** @type {unknown} */ host) =>
   typeof host === 'string' &&
   isIP(host) === 0 &&
   !/^(?:(?:.*\.)?localhost\.?|[\d.]*)$/i.test(host) &&
   host !== hostname();
-const isRemoteAddress = (host) => isIP(host) !== 0 && !localAddresses.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4');
-const createError = (syscall, code, host) =>
+const isRemoteAddress = (/** @type {string} */ host) =>
+  isIP(host) !== 0 && !localAddresses.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4');
+const createError = (/** @type {string} */ syscall, /** @type {string} */ code, /** @type {string} */ host) =>
   Object.assign(new Error(`${syscall} ${code} ${host} (tests use loopback only)`), { syscall, code });
 
 /** Whether this process is npm or npx, and may need the registry. An npm script is not an installer. */
 function isInstaller() {
   const [, script = '', ...args] = process.argv;
-  const command = args.find((arg) => !arg.startsWith('-'));
+  const command = args.find((arg) => !arg.startsWith('-')) ?? '';
   return /^np[mx](?:-cli\.js)?$/.test(basename(script)) && !['run', 'start', 'test'].includes(command);
 }
 
@@ -60,7 +61,7 @@ function guardConnections() {
         return Object.assign(socket, { connecting: true });
       }
       // The caller may have its own `lookup` function.
-      socket.on('lookup', (_error, address) => {
+      socket.on('lookup', (/** @type {unknown} */ _error, /** @type {string} */ address) => {
         if (isRemoteAddress(address)) socket.destroy(createError('connect', 'ENETUNREACH', address));
       });
       return Reflect.apply(connect, socket, args);
@@ -72,9 +73,9 @@ function guardConnections() {
  * Returns the environment with the guard added. An empty environment stays as it is: the server starts its
  * plugins and isolated processes that way, and a plugin is not permitted to read this file.
  */
-function addGuard(env) {
+function addGuard(/** @type {NodeJS.ProcessEnv} */ env) {
   if (Object.keys(env).length === 0) return env;
-  const options = env.NODE_OPTIONS ?? '';
+  const options = env['NODE_OPTIONS'] ?? '';
   return {
     ...env,
     NODE_OPTIONS: options.includes(preloadOption) ? options : `${preloadOption} ${options}`.trim(),
@@ -87,24 +88,25 @@ function addGuard(env) {
 function guardChildren() {
   Object.assign(process.env, addGuard({ ...process.env }));
   // Every asynchronous function of node:child_process calls this method.
-  const { prototype } = childProcess.ChildProcess;
+  const { prototype } = Object(childProcess.ChildProcess);
   prototype.spawn = new Proxy(prototype.spawn, {
     apply: (spawn, child, [options]) => {
-      const env = Object.fromEntries(options.envPairs.map((pair) => pair.split(/=(.*)/s, 2)));
+      const env = Object.fromEntries(options.envPairs.map((/** @type {string} */ pair) => pair.split(/=(.*)/s, 2)));
       const envPairs = Object.entries(addGuard(env)).map((entry) => entry.join('='));
       return Reflect.apply(spawn, child, [{ ...options, envPairs }]);
     },
   });
-  const addGuardToOptions = (arg) => (arg?.env ? { ...arg, env: addGuard(arg.env) } : arg);
+  const addGuardToOptions = (/** @type {{ env?: NodeJS.ProcessEnv } | undefined} */ arg) =>
+    arg?.env ? { ...arg, env: addGuard(arg.env) } : arg;
   for (const name of ['spawnSync', 'execSync', 'execFileSync'])
-    childProcess[name] = new Proxy(childProcess[name], {
+    Object(childProcess)[name] = new Proxy(Reflect.get(childProcess, name), {
       apply: (run, self, args) => Reflect.apply(run, self, args.map(addGuardToOptions)),
     });
 }
 
 if (isInstaller()) {
   // The installer's children, such as pnpm, need the registry too.
-  process.env.NODE_OPTIONS = (process.env.NODE_OPTIONS ?? '').replaceAll(preloadOption, '');
+  process.env['NODE_OPTIONS'] = (process.env['NODE_OPTIONS'] ?? '').replaceAll(preloadOption, '');
 } else {
   guardLookups();
   guardConnections();

@@ -30,7 +30,7 @@ const versionFields = [0, 8];
  *
  * @throws If the file or the result does not have the expected hash.
  */
-export function patchRocksDb(file) {
+export function patchRocksDb(/** @type {string} */ file) {
   const bytes = readFileSync(file);
   const hash = computeHash(bytes);
   if (patches.some(({ patchedHash }) => patchedHash === hash)) return;
@@ -44,6 +44,6 @@ export function patchRocksDb(file) {
   renameSync(`${file}.new`, file);
 }
 
-function computeHash(bytes) {
+function computeHash(/** @type {Buffer} */ bytes) {
   return createHash('sha256').update(bytes).digest('hex');
 }

@@ -16,7 +16,7 @@ if (process.platform === 'win32')
   fail('the server and the tests need Linux or macOS, so run this in WSL. For the CLI alone, run: npm run install:cli');
 ensureSetup();
 const node = findNodeExecutable();
-const path = [dirname(node), join(root, 'node_modules', '.bin'), process.env.PATH ?? ''];
+const path = [dirname(node), join(root, 'node_modules', '.bin'), process.env['PATH'] ?? ''];
 const child = spawn(node, [resolve(root, file), ...args], {
   stdio: 'inherit',
   env: {
@@ -29,7 +29,7 @@ const child = spawn(node, [resolve(root, file), ...args], {
     PATH: path.join(delimiter),
   },
 });
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
+for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP'])) {
   process.on(signal, () => {
     // The terminal already sends Ctrl-C to the child, and a second SIGINT would force an immediate exit.
     if (signal !== 'SIGINT' || !process.stdin.isTTY) child.kill(signal);
@@ -44,4 +44,4 @@ child.on('error', (error) => {
   process.stderr.write(`lockstep: cannot start ${node}: ${error.message}\n`);
   process.exit(1);
 });
-child.on('exit', (code, signal) => process.exit(code ?? 128 + (constants.signals[signal] ?? 0)));
+child.on('exit', (code, signal) => process.exit(code ?? 128 + (signal === null ? 0 : constants.signals[signal])));

@@ -15,9 +15,9 @@ const lockFolder = join(root, '.lockstep', 'setup.lock');
 /** The oldest glibc 2.x on which the RocksDB binding runs. */
 const serverGlibcMinorMin = 34;
 
-/** Returns the path of the bundled Node, or else of the running Node if its version is supported. */
+/** Returns the path of the bundled Node, or else of the running Node if its version is supported. Exits without one. */
 export function findNodeExecutable() {
-  return findNode(root);
+  return findNode(root) ?? fail('Node 26 is not installed; run: node scripts/setup.mjs');
 }
 
 /** Installs dependencies and builds the console if either is missing or out of date. */
@@ -44,7 +44,7 @@ export function installAndUpdateLockfile() {
 function isSetUp() {
   if (!existsSync(stampFile) || readFileSync(stampFile, 'utf8') !== hashManifests()) return false;
   return (
-    findNodeExecutable() !== undefined &&
+    findNode(root) !== undefined &&
     listPackagesWithDependencies().every((directory) => existsSync(join(directory, 'node_modules')))
   );
 }
@@ -78,7 +78,7 @@ function install(how = ['--frozen-lockfile']) {
 }
 
 /** Runs `work` under a lock that serializes setups of this checkout. */
-function withLock(work) {
+function withLock(/** @type {() => void} */ work) {
   const release = takeLock(lockFolder, () =>
     process.stderr.write('lockstep: waiting for another set-up of this checkout …\n'),
   );

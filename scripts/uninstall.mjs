@@ -8,7 +8,8 @@ import { fail } from './toolchain.mjs';
 const home = homedir();
 const builds = join(home, '.local/lib/lockstep');
 const command = join(home, '.local/bin/lockstep');
-const nodeFolder = resolve(home, process.env.XDG_DATA_HOME || '.local/share', 'lockstep');
+const nodeFolder = resolve(home, process.env['XDG_DATA_HOME'] || '.local/share', 'lockstep');
+/** @type {readonly [path: string, description: string][]} */
 const dataDescriptions = [
   [nodeFolder, 'the secrets, seal key and backups of lockstep up'],
   [join(home, '.config/lockstep'), 'your contexts, with their tokens'],
@@ -16,7 +17,7 @@ const dataDescriptions = [
 ];
 
 /** Reports whether an installation wrote a command. Another program, such as npm, may use the same path. */
-function isOurs(path) {
+function isOurs(/** @type {string} */ path) {
   const status = lstatSync(path, { throwIfNoEntry: false });
   if (status === undefined) return false;
   const target = status.isSymbolicLink() ? readlinkSync(path) : readFileSync(path, 'latin1');

@@ -21,7 +21,7 @@ const server = await preview({
   build: { outDir },
   preview: { host: '127.0.0.1', port: Number(values.port) },
 });
-process.stdout.write(`The documentation is at ${server.resolvedUrls.local[0]} until you press Ctrl-C.\n`);
+process.stdout.write(`The documentation is at ${server.resolvedUrls?.local[0]} until you press Ctrl-C.\n`);
 
 function installDependencies() {
   const lock = join(site, 'package-lock.json');

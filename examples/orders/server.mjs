@@ -4,12 +4,12 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import { text } from 'node:stream/consumers';
 
-const { ENVIRONMENT, PAYMENT_KEY, DATABASE_URL, DB_USERNAME, TLS_FILE, PORT = '3000' } = process.env;
+const { ENVIRONMENT, PAYMENT_KEY = '', DATABASE_URL, DB_USERNAME, TLS_FILE = '', PORT = '3000' } = process.env;
 if (!PAYMENT_KEY) throw new Error('PAYMENT_KEY is not set');
 const { pool } = DATABASE_URL || DB_USERNAME ? await import('./database.mjs') : {};
 
 /** `POST /orders` adds an order, `GET /orders` lists the orders, and other paths show the settings. */
-async function respond(request) {
+async function respond(/** @type {import('node:http').IncomingMessage} */ request) {
   if (request.url !== '/orders') return { environment: ENVIRONMENT, paymentKeyEndsIn: PAYMENT_KEY.slice(-4) };
   if (!pool) throw new Error('neither DATABASE_URL nor DB_USERNAME is set');
   if (request.method === 'POST') await pool.query('INSERT INTO orders (item) VALUES ($1)', [await text(request)]);
@@ -17,9 +17,10 @@ async function respond(request) {
 }
 
 const readTls = () => ({ key: readFileSync(TLS_FILE), cert: readFileSync(TLS_FILE) });
-const server = TLS_FILE ? createHttpsServer(readTls()) : createHttpServer();
+const secureServer = TLS_FILE ? createHttpsServer(readTls()) : undefined;
+const server = secureServer ?? createHttpServer();
 // The agent replaces the file when it renews the certificate.
-if (TLS_FILE) watchFile(TLS_FILE, ({ size }) => size > 0 && server.setSecureContext(readTls()));
+if (secureServer) watchFile(TLS_FILE, ({ size }) => size > 0 && secureServer.setSecureContext(readTls()));
 
 server.on('request', (request, response) => {
   respond(request).then(

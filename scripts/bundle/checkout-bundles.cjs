@@ -3,6 +3,8 @@
 const { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } = require('node:fs');
 const { join } = require('node:path');
 
+/** @typedef {readonly (readonly [path: string, changedMs: number])[]} Inputs */
+
 const root = join(__dirname, '../..');
 const bundlesFolder = join(root, 'node_modules/.cache/bundles');
 const currentFile = join(bundlesFolder, 'current.json');
@@ -15,6 +17,7 @@ const getPidNamespace = () => statSync('/proc/self/ns/pid', { throwIfNoEntry: fa
 function acquireBundle() {
   try {
     const current = readFileSync(currentFile, 'utf8');
+    /** @type {{ name: string, inputs: Inputs }} */
     const { name, inputs } = JSON.parse(current);
     if (inputs.some(([path, changedMs]) => readChangeTimeMs(path) !== changedMs)) return undefined;
     writeFileSync(join(bundlesFolder, name, 'users', `${getPidNamespace()}-${process.pid}`), '');
@@ -23,7 +26,7 @@ function acquireBundle() {
     return readFileSync(currentFile, 'utf8') === current ? join(bundlesFolder, name) : undefined;
   } catch (error) {
     // A power cut can leave an empty file.
-    if (error instanceof SyntaxError || ['ENOENT', 'EACCES', 'EROFS'].includes(error.code)) return undefined;
+    if (error instanceof SyntaxError || ['ENOENT', 'EACCES', 'EROFS'].includes(Object(error).code)) return undefined;
     throw error;
   }
 }
@@ -32,32 +35,32 @@ function acquireBundle() {
  * Returns when a file of the checkout last changed, or 0 if it is missing. No program can set a file's ctime, but that
  * of a dependency also changes when pnpm links the file into another checkout.
  */
-function readChangeTimeMs(path) {
+function readChangeTimeMs(/** @type {string} */ path) {
   const status = statSync(`${root}/${path}`, { throwIfNoEntry: false });
   return (path.startsWith('node_modules/') ? status?.mtimeMs : status?.ctimeMs) ?? 0;
 }
 
 /** Makes a bundle the current one, and deletes the others that no process uses. The caller holds the build lock. */
-function publishBundle(name, inputs) {
+function publishBundle(/** @type {string} */ name, /** @type {Inputs} */ inputs) {
   const draft = join(bundlesFolder, name, 'current.json');
   writeFileSync(draft, JSON.stringify({ name, inputs }));
   renameSync(draft, currentFile);
   for (const other of readdirSync(bundlesFolder).filter((entry) => entry.startsWith('bundle-') && entry !== name)) {
     const folder = join(bundlesFolder, other);
-    const mayDelete = [0, statSync(folder).uid].includes(process.getuid());
+    const mayDelete = [0, statSync(folder).uid].includes(process.getuid?.() ?? 0);
     if (mayDelete && !isInUse(join(folder, 'users'))) rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   }
 }
 
-function isInUse(usersFolder) {
+function isInUse(/** @type {string} */ usersFolder) {
   return (existsSync(usersFolder) ? readdirSync(usersFolder) : []).some((user) => {
-    const [namespace, pid] = user.split('-').map(Number);
-    if (namespace !== getPidNamespace())
+    const [namespace, pid] = user.split('-');
+    if (Number(namespace) !== getPidNamespace())
       return Date.now() - statSync(join(usersFolder, user)).mtimeMs < foreignProcessLifetimeMs;
     try {
-      return process.kill(pid, 0);
+      return process.kill(Number(pid), 0);
     } catch (error) {
-      return error.code !== 'ESRCH';
+      return Object(error).code !== 'ESRCH';
     }
   });
 }

@@ -7,7 +7,7 @@ const { acquireBundle, bundlesFolder, root } = require('./checkout-bundles.cjs')
 const buildsMax = 3;
 
 /** Runs `packages/MEMBER/src/main.ts` in this process: from a current bundle if possible, and else from the sources. */
-function launch(member) {
+function launch(/** @type {string} */ member) {
   const folder = listPreloads().some(mayPatchModules) ? undefined : ensureBundle();
   if (folder === undefined) void import(`../../packages/${member}/src/main.ts`);
   else require(join(folder, `${member}-main.cjs`));
@@ -22,7 +22,7 @@ function ensureBundle() {
     }
   } catch (error) {
     // The checkout is read-only, or belongs to another user.
-    if (error.code === 'EACCES' || error.code === 'EROFS') return undefined;
+    if (['EACCES', 'EROFS'].includes(Object(error).code)) return undefined;
     throw error;
   }
 }
@@ -32,23 +32,28 @@ function runBuilder() {
   accessSync(findExistingFolder(bundlesFolder), constants.W_OK);
   mkdirSync(bundlesFolder, { recursive: true });
   if (require('node:tty').isatty(2)) process.stderr.write('lockstep: bundling the changed sources …\n');
-  const options = { cwd: root, env: {}, stdio: ['ignore', 'ignore', 'inherit'] };
-  const { status } = require('node:child_process').spawnSync(
-    process.execPath,
-    [join(__dirname, 'update.mjs')],
-    options,
-  );
+  const { spawnSync } = require('node:child_process');
+  const { status } = spawnSync(process.execPath, [join(__dirname, 'update.mjs')], {
+    cwd: root,
+    env: {},
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
   if (status !== 0) process.exit(1);
 }
 
-/** Returns `folder` if it exists, and otherwise its nearest ancestor that does. */
+/**
+ * Returns `folder` if it exists, and otherwise its nearest ancestor that does.
+ *
+ * @param {string} folder
+ * @returns {string}
+ */
 function findExistingFolder(folder) {
   return existsSync(folder) ? folder : findExistingFolder(dirname(folder));
 }
 
 /** Lists the options that make Node.js run other code first, each with its value. */
 function listPreloads() {
-  const words = [...process.execArgv, ...(process.env.NODE_OPTIONS ?? '').split(' ')];
+  const words = [...process.execArgv, ...(process.env['NODE_OPTIONS'] ?? '').split(' ')];
   return words.flatMap((word, at) => {
     const match = /^"?(--import|--require|-r|--(?:experimental[-_])?loader|--eval|-e)(?:=(.*))?$/s.exec(word);
     return match === null ? [] : [{ option: match[1], value: match[2] ?? words[at + 1] ?? '' }];
@@ -58,6 +63,8 @@ function listPreloads() {
 /**
  * Reports whether a preloaded module could change one of ours, which would have no effect on the bundle.
  * Only a module that registers no hooks and imports nothing but Node's own modules cannot.
+ *
+ * @param {{ option: string | undefined, value: string }} preload
  */
 function mayPatchModules({ option, value }) {
   const source = option === '--import' ? readPreload(value) : undefined;
@@ -67,7 +74,7 @@ function mayPatchModules({ option, value }) {
   );
 }
 
-function readPreload(specifier) {
+function readPreload(/** @type {string} */ specifier) {
   if (specifier.startsWith('data:text/javascript,')) return require('node:querystring').unescape(specifier);
   const file = specifier.startsWith('file:') ? new URL(specifier) : specifier;
   return existsSync(file) ? readFileSync(file, 'utf8') : undefined;

@@ -8,7 +8,7 @@ const { fileURLToPath, pathToFileURL } = require('node:url');
 const { Script } = require('node:vm');
 const { crc32 } = require('node:zlib');
 
-const packagesFolder = join(__dirname, require('./bundle.json').packagesFolder);
+const packagesFolder = join(__dirname, require(`${__dirname}/bundle.json`).packagesFolder);
 const chunksFolder = join(__dirname, 'chunks');
 // V8 rejects a cache that was written with other heap options. It does not compare the architecture.
 const heapOptions = process.execArgv.filter((option) => /^--[a-z-]+-space-size=\d+$/.test(option)).join('');
@@ -22,13 +22,13 @@ const loadedChunks = new Map();
 
 /** The functions that replace `import.meta`; see `rewriteModuleUrls` in build-bundle.ts. */
 const locations = {
-  getEntryUrl: (name) => pathToFileURL(join(__dirname, name)).href,
-  getSourcePath: (path) => join(packagesFolder, path),
-  getSourceUrl: (path) => pathToFileURL(join(packagesFolder, path)).href,
+  getEntryUrl: (/** @type {string} */ name) => pathToFileURL(join(__dirname, name)).href,
+  getSourcePath: (/** @type {string} */ path) => join(packagesFolder, path),
+  getSourceUrl: (/** @type {string} */ path) => pathToFileURL(join(packagesFolder, path)).href,
 };
 
 /** Runs a chunk once in this thread, and returns its exports. */
-function loadChunk(name) {
+function loadChunk(/** @type {string} */ name) {
   if (loadedChunks.has(name)) return loadedChunks.get(name).exports;
   const chunk = { exports: {} };
   loadedChunks.set(name, chunk);
@@ -41,22 +41,22 @@ function loadChunk(name) {
   return chunk.exports;
 }
 
-function requireFromChunk(specifier) {
+function requireFromChunk(/** @type {string} */ specifier) {
   if (specifier.startsWith('./')) return loadChunk(specifier.slice(2));
   if (specifier.startsWith('file:')) return require(fileURLToPath(specifier));
-  const [, member, dependency] = /^dependency:([^:]+):(.+)$/.exec(specifier) ?? [];
+  const [, member, dependency = ''] = /^dependency:([^:]+):(.+)$/.exec(specifier) ?? [];
   if (member === undefined) return require(specifier);
   return createRequire(join(packagesFolder, member, 'package.json'))(dependency);
 }
 
-function compileChunk(name) {
+function compileChunk(/** @type {string} */ name) {
   const filename = `${chunksFolder}/${name}`;
   const source = readFileSync(filename);
   return new Script(source.toString(), { filename, cachedData: readCodeCache(name, source) });
 }
 
 /** Returns the cache if it is intact and belongs to `source`. V8 itself compares only the length of the source. */
-function readCodeCache(name, source) {
+function readCodeCache(/** @type {string} */ name, /** @type {Buffer} */ source) {
   const file = `${cacheFolder}/${name}.bin`;
   if (!existsSync(file)) return undefined;
   const content = readFileSync(file);
@@ -85,11 +85,11 @@ function writeCodeCaches() {
 const lineTables = new Map();
 
 /** Returns `FILE:LINE` for a position in a chunk, counted from 0. line-table.ts describes the table. */
-function findSourceLine(name, line, column) {
+function findSourceLine(/** @type {string} */ name, /** @type {number} */ line, /** @type {number} */ column) {
   const base = join(__dirname, 'lines', name);
   if (!lineTables.has(name)) lineTables.set(name, readFileSync(`${base}.bin`));
   const table = lineTables.get(name);
-  const read = (row, field) => table.readUInt32LE(16 * row + 4 * field);
+  const read = (/** @type {number} */ row, /** @type {number} */ field) => table.readUInt32LE(16 * row + 4 * field);
   let low = 0;
   let high = table.length / 16;
   while (high - low > 1) {
@@ -100,12 +100,13 @@ function findSourceLine(name, line, column) {
   return `${require(`${base}.json`)[read(low, 2)]}:${read(low, 3) + 1}`;
 }
 
-function formatFrame(frame) {
+function formatFrame(/** @type {NodeJS.CallSite} */ frame) {
+  // oxlint-disable-next-line typescript/no-base-to-string -- V8 defines toString, which the types omit.
   const text = String(frame);
   const file = frame.getFileName();
   const line = frame.getLineNumber();
   const column = frame.getColumnNumber();
-  if (!file || dirname(file) !== chunksFolder) return text;
+  if (!file || line === null || column === null || dirname(file) !== chunksFolder) return text;
   try {
     return text.replace(`${file}:${line}:${column}`, () => findSourceLine(basename(file), line - 1, column - 1));
   } catch {
@@ -115,6 +116,7 @@ function formatFrame(frame) {
 }
 
 // V8 calls this function when a program first reads the `stack` of an error.
+/** @type {(error: Error, frames: any[]) => unknown} */
 const formatStack = Error.prepareStackTrace;
 Error.prepareStackTrace = (error, frames) => formatStack(error, frames.map(formatFrame));
 

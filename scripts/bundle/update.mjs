@@ -28,7 +28,7 @@ async function update() {
     const { buildBundle, writeCodeCaches } = await import('./build-bundle.ts');
     const modules = await buildBundle(folder, { packagesFolder: join(root, 'packages'), moduleExtension: '.ts' });
     const paths = [...globSync(settings, { cwd: root }), ...modules.map((file) => relative(root, file))];
-    const inputs = paths.map((path) => [path, readChangeTimeMs(path)]);
+    const inputs = paths.map((path) => /** @type {const} */ ([path, readChangeTimeMs(path)]));
     await writeCodeCaches(folder);
     const endedMs = statSync(folder).ctimeMs;
     if (inputs.some(([, changedMs]) => changedMs === 0 || (changedMs >= startedMs && changedMs <= endedMs))) return;
@@ -43,6 +43,6 @@ try {
   takeLock(join(bundlesFolder, 'lock'));
   if (acquireBundle() === undefined) await update();
 } catch (error) {
-  process.stderr.write(`lockstep: cannot bundle the sources: ${stripVTControlCharacters(error.message)}\n`);
+  process.stderr.write(`lockstep: cannot bundle the sources: ${stripVTControlCharacters(Object(error).message)}\n`);
   process.exitCode = 1;
 }

@@ -7,6 +7,7 @@ import { rewriteLinks, writeSources } from './source-links.mjs';
 
 const linkedSources = new Set();
 
+/** @type {import('vitepress').UserConfig} */
 export default {
   title: 'Lockstep',
   description: 'Secrets, certificates and short-lived credentials, replicated by Raft',

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
-const readPage = (path) => readFileSync(join(repositoryRoot, path), 'utf8');
+const readPage = (/** @type {string} */ path) => readFileSync(join(repositoryRoot, path), 'utf8');
 
 /**
  * Derives the sidebar from docs/README.md. Each heading becomes a group with the pages that its list links to. An entry
@@ -12,15 +12,19 @@ export function buildSidebar() {
   return readPage('docs/README.md')
     .split(/^#{2,} /m)
     .slice(1)
-    .map((section, index) => ({ text: section.split('\n')[0], collapsed: index > 0, items: listEntries(section) }))
+    .map((section, index) => ({
+      text: section.split('\n')[0] ?? '',
+      collapsed: index > 0,
+      items: listEntries(section),
+    }))
     .filter(({ items }) => items.length > 0);
 }
 
-function listEntries(section) {
+function listEntries(/** @type {string} */ section) {
   const list = section.match(/^(?:- |\d+\. | +).*/gm)?.join('\n') ?? '';
-  const pages = [...list.matchAll(/\]\(([^):]+\.md)[)#]/g)].map(([, link]) => posix.join('docs', link));
+  const pages = [...list.matchAll(/\]\(([^):]+\.md)[)#]/g)].map(([, link = '']) => posix.join('docs', link));
   return [...new Set(pages)].map((page) => ({
-    text: /^# (.*)/m.exec(readPage(page))[1].replaceAll('`', ''),
+    text: /^# (.*)/m.exec(readPage(page))?.[1]?.replaceAll('`', '') ?? page,
     link: `/${page}`,
   }));
 }

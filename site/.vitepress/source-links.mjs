@@ -1,3 +1,4 @@
+import assert from 'node:assert';
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
@@ -5,13 +6,17 @@ import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.
 /**
  * A markdown-it plugin that points each relative link at a page of the site, or else at a copy of the source file.
  * It adds the paths of those files to the set `sources`.
+ *
+ * @param {Pick<import('vitepress').MarkdownRenderer, 'renderer'>} markdown
+ * @param {Set<string>} sources
  */
 export function rewriteLinks({ renderer: { rules } }, sources) {
   const renderLink = rules.link_open;
+  assert(renderLink);
   rules.link_open = (tokens, index, ...rest) => {
     const token = tokens[index];
     const [, { relativePath }] = rest;
-    const [, link, anchor] = /^([^#:]+)(#.*|)$/.exec(token.attrGet('href')) ?? [];
+    const [, link, anchor] = /^([^#:]+)(#.*|)$/.exec(token.attrGet('href') ?? '') ?? [];
     if (link === undefined) return renderLink(tokens, index, ...rest);
     const target = posix.join(posix.dirname(relativePath), link).replace(/\/$/, '');
     const path = existsSync(join(repositoryRoot, target, 'README.md')) ? posix.join(target, 'README.md') : target;
@@ -25,7 +30,7 @@ export function rewriteLinks({ renderer: { rules } }, sources) {
 }
 
 /** Copies each source file into the site. A folder becomes the list of its files. */
-export function writeSources(sources, outDir) {
+export function writeSources(/** @type {Set<string>} */ sources, /** @type {string} */ outDir) {
   for (const path of sources) {
     const from = join(repositoryRoot, path);
     const to = join(outDir, getSourceUrl(path));
@@ -37,6 +42,6 @@ export function writeSources(sources, outDir) {
 }
 
 /** A browser shows a `.txt` file, but would download a `.ts` or `.proto` file. */
-function getSourceUrl(path) {
+function getSourceUrl(/** @type {string} */ path) {
   return `/source/${path}${/\.(png|svg)$/.test(path) ? '' : '.txt'}`;
 }

@@ -1,5 +1,5 @@
 // Starts the program of `npm run docs`, and reads the site in Chromium.
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -96,4 +96,11 @@ test('every link, anchor and image exists, and no page loads a file from another
     }),
   );
   expect(dead).toEqual([]);
+});
+
+// The gate cannot check these files, because it does not install their dependencies.
+test("the site's scripts have no type error", () => {
+  const options = { cwd: repositoryRoot, encoding: 'utf8' } as const;
+  const result = spawnSync('node_modules/.bin/tsc', ['-p', 'site/tsconfig.check.json'], options);
+  expect(result).toMatchObject({ status: 0, stdout: '' });
 });

@@ -1,1 +1,0 @@
-export function patchRocksDb(file: string): void;
