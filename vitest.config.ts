@@ -1,20 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { dividedSuites } from './scripts/ci/gate-files.ts';
 import { suiteFolders } from './scripts/ci/steps.ts';
 import { listSuiteTestFiles } from './scripts/test-suites.ts';
 import { pollIntervalMs, waitTimeoutMs } from './test/support/wait.ts';
 
-const sharingSuites = [
-  'unit',
-  'integration',
-  'linux',
-  'slow',
-  'cluster',
-  'procedures',
-  'extended-slow',
-  'extended-procedures',
-];
+const sharingSuites = ['unit', 'integration', 'linux', ...dividedSuites.flatMap((one) => [one, `extended-${one}`])];
 /** Each file of these suites starts up to six nodes, or shares one installation. */
 const serialSuites = ['install', 'regions', 'region-drill'];
 const otherSuites = Object.keys(suiteFolders).filter(

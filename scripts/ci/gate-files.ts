@@ -1,7 +1,7 @@
-// The gate runs only a part of the slow tests and procedures: those whose failure would mean lost data, or access for
-// the wrong client. `.ci/run extended` runs the others.
+// The gate runs only a part of the costly suites: the files whose failure would mean lost data, or access for the
+// wrong client. `.ci/run extended` runs the others.
 
-export const dividedSuites: readonly string[] = ['slow', 'procedures'];
+export const dividedSuites: readonly string[] = ['slow', 'procedures', 'cluster'];
 
 const lostData = [
   'packages/cli/src/config/cluster-file/prune/undeclared.slow.test.ts',
@@ -9,7 +9,9 @@ const lostData = [
   'packages/engine-database/src/postgresql/rotation.slow.test.ts',
   'packages/storage/src/state-db.slow.test.ts',
   'packages/storage/src/state-integrity.slow.test.ts',
+  'test/integration/api/leases/interrupted/interrupted-requests.cluster.test.ts',
   'test/integration/cluster/recovery/recovered-cluster.procedures.test.ts',
+  'test/integration/cluster/seals/ceremonies.cluster.test.ts',
   'test/integration/cluster/snapshots/restore-installer.slow.test.ts',
   'test/integration/cluster/snapshots/restore-snapshot.slow.test.ts',
   'test/integration/cluster/snapshots/restored-cluster.procedures.test.ts',
@@ -19,7 +21,9 @@ const lostData = [
   'test/integration/node/disk/state-compaction.slow.test.ts',
   'test/integration/node/disk/state-rebuild.slow.test.ts',
   'test/integration/node/graceful-stop.slow.test.ts',
+  'test/integration/request/concurrent-writes.cluster.test.ts',
   'test/integration/request/conflicts.slow.test.ts',
+  'test/integration/request/durable-settings.cluster.test.ts',
   'test/integration/request/interrupted-writes.slow.test.ts',
   'test/integration/request/write-outcomes.slow.test.ts',
 ];
@@ -27,6 +31,7 @@ const lostData = [
 /** Who may read what. It includes each file that docs/design/security-review.md cites. */
 const access = [
   'packages/auth/src/cert/path-validation.slow.test.ts',
+  'packages/cli/src/cluster/debug/debug.cluster.test.ts',
   'packages/cli/src/cluster/members/unproven-member.procedures.test.ts',
   'packages/cli/src/cluster/server/first-start.procedures.test.ts',
   'packages/cli/src/cluster/up/up.procedures.test.ts',
@@ -47,6 +52,7 @@ const access = [
   'test/integration/access/containment/status.slow.test.ts',
   'test/integration/access/users/passwords.slow.test.ts',
   'test/integration/access/users/users.slow.test.ts',
+  'test/integration/api/advisories/advisories.cluster.test.ts',
   'test/integration/api/advisories/plugin-advisories.slow.test.ts',
   'test/integration/api/namespaces/isolation.slow.test.ts',
   'test/integration/api/namespaces/tenant-quotas.slow.test.ts',
@@ -55,13 +61,17 @@ const access = [
   'test/integration/api/plugins/auth-mounts.slow.test.ts',
   'test/integration/api/plugins/plugin-boundary.slow.test.ts',
   'test/integration/api/plugins/secret-mounts.slow.test.ts',
+  'test/integration/cluster/members/login-mfa.cluster.test.ts',
   'test/integration/cluster/members/member-tokens.slow.test.ts',
   'test/integration/cluster/members/node-certificates.slow.test.ts',
+  'test/integration/cluster/members/single-use.cluster.test.ts',
   'test/integration/cluster/snapshots/ended-credentials.slow.test.ts',
   'test/integration/cluster/snapshots/rotated-passwords.slow.test.ts',
   'test/integration/node/crash.slow.test.ts',
   'test/integration/node/listeners/batch.slow.test.ts',
   'test/integration/node/listeners/typed-access.slow.test.ts',
+  'test/integration/node/workers/logins.cluster.test.ts',
+  'test/integration/node/workers/request-workers.cluster.test.ts',
   'test/integration/request/canonical-requests.slow.test.ts',
   'test/integration/request/incomplete-logins.slow.test.ts',
   'test/integration/request/login-mfa.slow.test.ts',

@@ -59,7 +59,7 @@ function countUnexplained(steps: readonly StepStatus[]): number {
 
 function formatStep({ name, state, seconds, missing = '', failures }: StepStatus): readonly string[] {
   return [
-    `${state.padEnd(9)}${name.padEnd(22)}${seconds === undefined ? missing : `${seconds} s`}`.trimEnd(),
+    `${state.padEnd(9)}${name.padEnd(28)}${seconds === undefined ? missing : `${seconds} s`}`.trimEnd(),
     ...failures.flatMap(({ finishedMs, explanation, excerpt }) => [
       `  failed at ${new Date(finishedMs).toISOString()}: ${explanation || `run \`.ci/run explain ${name} CAUSE\``}`,
       ...(explanation === '' ? [excerpt.replace(/^/gm, '    ')] : []),
