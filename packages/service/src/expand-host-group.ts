@@ -82,17 +82,6 @@ export function deriveHostGroupSpiffeRole(
 export function deriveHostGroupPolicy(group: string, services: readonly HostedService[]): DerivedObject {
   const name = getHostGroupRoleName(group);
   const sorted = services.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-  let bytes = 0;
-  // Each service's first rule precedes any second one, so that one team cannot use up the room of the others.
-  const ranked = sorted.flatMap(({ pkiMounts, watched }) =>
-    [...pkiMounts.map(getPkiReportPath).map(formatReportRule), ...watched.map((path) => formatEventRules(path))].map(
-      (rules, rank) => ({
-        rules,
-        rank,
-      }),
-    ),
-  );
-  const optional = new Set(ranked.sort((a, b) => a.rank - b.rank).map(({ rules }) => rules));
   const policy = [
     `# Derived from the services of the host group ${group}. Change their definitions instead of this policy.\n`,
     formatRule('sys/hosts/self', ['read', 'update']),
@@ -101,7 +90,31 @@ export function deriveHostGroupPolicy(group: string, services: readonly HostedSe
     formatReportRule(spiffeReportPath),
     services.length === 0 ? '' : formatMintRules(`${spiffeMount}role/${name}`) + spiffeBundleEventRules,
     ...sorted.map((service) => formatEventRules({ apiPath: getServicePath(service.name), isListable: false })),
-    ...[...optional].filter((rules) => (bytes += rules.length) <= optionalHostRulesBytesMax),
+    ...selectOptionalRules(sorted),
   ].join('');
   return { kind: 'policy', path: `sys/policies/acl/${name}`, data: { policy }, keyPath };
+}
+
+/**
+ * Returns the rules for reports of trust bundles and for the events of secrets, up to the first that does not fit.
+ * Each service's first rule precedes any second one, so that one team cannot use up the room of the others.
+ */
+function selectOptionalRules(services: readonly HostedService[]): ReadonlySet<string> {
+  const candidates: { readonly rules: string; readonly rank: number }[] = [];
+  for (const { pkiMounts, watched } of services) {
+    const reportRules = pkiMounts.map((mount) => formatReportRule(getPkiReportPath(mount)));
+    const eventRules = watched.map((path) => formatEventRules(path));
+    for (const [rank, rules] of [...reportRules, ...eventRules].entries()) candidates.push({ rules, rank });
+  }
+  candidates.sort((a, b) => a.rank - b.rank);
+
+  const selected = new Set<string>();
+  let bytes = 0;
+  for (const { rules } of candidates) {
+    if (selected.has(rules)) continue;
+    bytes += rules.length;
+    if (bytes > optionalHostRulesBytesMax) break;
+    selected.add(rules);
+  }
+  return selected;
 }
