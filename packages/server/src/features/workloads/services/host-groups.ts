@@ -1,4 +1,5 @@
-// Maintains the AppRole, policy and SPIFFE role of each host group.
+// Maintains the AppRole, policy and SPIFFE role of each host group. The group's record refers to them in `derived`.
+// A group exists while it has a host or a service.
 import { isDeepStrictEqual } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { HostIdentity } from '@lockstep/reports/service-reports';
@@ -19,7 +20,12 @@ import {
   spiffeAuthMount,
   spiffeMount,
 } from '@lockstep/service/names';
-import { type HostGroup, type ServiceFact, serviceFacts } from '../../../apply/services/facts.generated.ts';
+import {
+  type DerivedReference,
+  type HostGroup,
+  type ServiceFact,
+  serviceFacts,
+} from '../../../apply/services/facts.generated.ts';
 import { readHostGroup, readServiceRecord } from '../../../apply/services/records.ts';
 import { deleteObjects, findOwned, reconcileObjects } from './derived-objects.ts';
 import { loadEnvironment } from './environment.ts';
@@ -55,17 +61,41 @@ export async function removeHostedService(requests: NestedRequests, name: string
   const group = findHostGroup(requests, name);
   const services = listHostedServices(requests, group).filter((one) => one.name !== service);
   if (services.length === 0 && !group.hasHosts) return await deleteHostGroup(requests, group);
-  const owned = [
-    deriveHostGroupPolicy(name, services),
-    ...(await deriveMovableSpiffeRole(requests, group, services)),
-  ].filter((object) => findOwned(requests, object, group.derived) !== undefined);
-  // The AppRole does not depend on the services, and stays as it is.
-  const { byId } = readMountTable(requests.runtime.state(requests.scope.mounts.system));
-  const kept = group.derived.filter(({ mount }) => byId.get(mount)?.kind === 'approle');
-  const changeable = group.derived.filter((reference) => !kept.includes(reference));
-  const written = await reconcileObjects(requests, owned, changeable, (_, rule) => createGroupError(name, rule));
-  const derived = group.derived.flatMap((old) => [...kept, ...written].filter(({ mount }) => mount === old.mount));
+  const derived = await narrowObjects(requests, group, services);
   record(requests, { type: 'hostGroupWritten', ...group, services: services.map((one) => one.name), derived });
+}
+
+/**
+ * Rewrites a group's objects for its remaining services, and returns the references to those that stay.
+ *
+ * A removal must succeed where {@link writeHostGroup} would refuse, so it gives the group no new object:
+ *
+ * - The AppRole does not depend on the services, and stays as it is.
+ * - The policy and the SPIFFE role are rewritten only if the group's record refers to them.
+ * - Any other object of the record is deleted. That is the SPIFFE role after the last service, or without its mount.
+ */
+async function narrowObjects(
+  requests: NestedRequests,
+  group: HostGroup,
+  services: readonly HostedService[],
+): Promise<readonly DerivedReference[]> {
+  const { name, derived } = group;
+  const { byId } = readMountTable(requests.runtime.state(requests.scope.mounts.system));
+  const isAppRole = ({ mount }: DerivedReference): boolean => byId.get(mount)?.kind === 'approle';
+
+  const policy = deriveHostGroupPolicy(name, services);
+  const spiffeRoles = await deriveMovableSpiffeRole(requests, group, services);
+  const rewritten = await reconcileObjects(
+    requests,
+    [policy, ...spiffeRoles].filter((object) => findOwned(requests, object, derived) !== undefined),
+    derived.filter((reference) => !isAppRole(reference)),
+    (_, rule) => createGroupError(name, rule),
+  );
+
+  // A group has at most one object in each mount.
+  return derived.filter(
+    (reference) => isAppRole(reference) || rewritten.some(({ mount }) => mount === reference.mount),
+  );
 }
 
 /** Derives a group's SPIFFE role in the mount that has it, so that the role still works if a moved mount returns. */
