@@ -18,6 +18,7 @@ import {
   hostReportPrefix,
   readHost,
 } from './records.ts';
+import { decodeHostStage } from './stage.ts';
 
 export function applyHostFact(
   state: WritableState,
@@ -28,7 +29,7 @@ export function applyHostFact(
     case 'hostStored':
       state.put(hostPrefix + fact.name, storedHostCodec.encode(fact));
       state.put(groupHostsPrefix(fact.group) + fact.name, emptyValue);
-      if (fact.expiresMs > 0) state.wake(hostPrefix + fact.name, fact.expiresMs);
+      if (decodeHostStage(fact).kind === 'invited') state.wake(hostPrefix + fact.name, fact.expiresMs);
       return count(state, fact.group, 1);
     case 'hostReported':
       return storeReport(state, fact);
@@ -60,19 +61,20 @@ function resetSilenceCheck(state: WritableState, group: string, dueMs: number | 
   state.wake(silenceCheckPrefix + group, dueMs);
 }
 
+/** Ends the stage `invited`. A report leads to `enrolled`, and a fact without a contact to `expired`. */
 function storeReport(state: WritableState, { name, contactMs, nextReportMs, reportJson }: HostReported): undefined {
   const before = readHost(state, name);
   if (before === undefined) return;
   state.put(hostPrefix + name, storedHostCodec.encode({ ...before, expiresMs: 0, contactMs, nextReportMs }));
   if (reportJson !== '') state.put(hostReportPrefix + name, Buffer.from(reportJson));
-  if (before.expiresMs > 0) state.wake(hostPrefix + name, undefined);
+  if (decodeHostStage(before).kind === 'invited') state.wake(hostPrefix + name, undefined);
 }
 
 function remove(state: WritableState, name: string, timeMs: number): undefined {
   const before = readHost(state, name);
   if (before === undefined) return;
   for (const prefix of [hostPrefix, hostReportPrefix, groupHostsPrefix(before.group)]) state.delete(prefix + name);
-  if (before.expiresMs > 0) state.wake(hostPrefix + name, undefined);
+  if (decodeHostStage(before).kind === 'invited') state.wake(hostPrefix + name, undefined);
   count(state, before.group, -1);
   if (countGroupHosts(state, before.group) === 0) state.wake(groupHostCountKey(before.group), timeMs);
 }

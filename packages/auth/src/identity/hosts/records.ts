@@ -13,6 +13,7 @@ import {
   storedHostCodec,
 } from '../facts.generated.ts';
 import { findAliasByName } from '../read-identity.ts';
+import { decodeHostStage, isSelfEnrolled } from './stage.ts';
 
 /** Followed by a host's name. The key also identifies the timer of an invitation. */
 export const hostPrefix = 'host/';
@@ -52,7 +53,7 @@ export function findBarringGroup(state: Pick<ReadableState, 'get'>, name: string
 
 /** A removal by hand bars a host's name, unless the host was invited to a group without an enrollment rule. */
 export function isBarredByRemoval(state: Pick<ReadableState, 'get'>, host: StoredHost): boolean {
-  return host.machineId !== '' || readEnrollmentRule(state, host.group) !== undefined;
+  return isSelfEnrolled(host) || readEnrollmentRule(state, host.group) !== undefined;
 }
 
 export function countGroupHosts(state: Pick<ReadableState, 'get'>, group: string): number {
@@ -90,5 +91,7 @@ export function readHostReportJson(state: Pick<ReadableState, 'get'>, name: stri
  * A login gives the alias its metadata.
  */
 export function isUnreported(state: Pick<ReadableState, 'get'>, host: StoredHost): boolean {
-  return host.contactMs === 0 && (host.expiresMs === 0 || (findHostAlias(state, host)?.metadata.length ?? 0) > 0);
+  const { kind } = decodeHostStage(host);
+  if (kind === 'expired') return true;
+  return kind === 'invited' && (findHostAlias(state, host)?.metadata.length ?? 0) > 0;
 }

@@ -1,6 +1,7 @@
 // The routes that a host calls. A host may be hostile, and operators read its reports in a terminal.
 import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
 import { readHost, readHostReportJson } from '@lockstep/auth/identity/hosts/records';
+import { decodeHostStage } from '@lockstep/auth/identity/hosts/stage';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
@@ -90,7 +91,8 @@ export function storeReport(
   report: ReportRequest,
   contacts: ContactWriter,
 ): Decision<IdentityFact> {
-  if (stored.expiresMs > 0 && call.now >= stored.expiresMs)
+  const stage = decodeHostStage(stored);
+  if (stage.kind === 'invited' && call.now >= stage.expiresMs)
     throw new LockstepError(
       'failed-precondition',
       `the invitation of host "${stored.name}" has expired; invite it again`,

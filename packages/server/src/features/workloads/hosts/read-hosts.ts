@@ -7,6 +7,7 @@ import {
   readHostReportJson,
   isUnreported,
 } from '@lockstep/auth/identity/hosts/records';
+import { decodeHostStage } from '@lockstep/auth/identity/hosts/stage';
 import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readBlocks, refusesLink } from '@lockstep/auth/token/containment/blocks';
 import { findRetirement, isRetirement } from '@lockstep/auth/token/containment/retirements';
@@ -86,15 +87,17 @@ export function formatHost(runtime: ReportReader, scope: Scope, stored: StoredHo
   const report = readReport(runtime, scope, stored);
   const state = readHostState(runtime, scope, stored);
   const isSilent = isHostSilent(runtime, stored, nowMs);
-  const enrollsOften = stored.nextEnrollmentMs - nowMs > usualEnrollmentsMax * enrollmentRate.intervalMs;
+  const stage = decodeHostStage(stored);
+  const enrollsOften =
+    stage.kind === 'self-enrolled' && stage.nextEnrollmentMs - nowMs > usualEnrollmentsMax * enrollmentRate.intervalMs;
   return {
     name: stored.name,
     group: stored.group,
     entity_id: findHostEntityId(getScanState(runtime, scope.mounts.identity), stored),
     state: state === 'enrolled' && isSilent ? 'silent' : state,
-    ...(stored.machineId !== '' && { self_enrolled: true }),
+    ...(stage.kind === 'self-enrolled' && { self_enrolled: true }),
     ...(enrollsOften && { enrolls_often: true }),
-    last_contact_time: stored.contactMs === 0 ? null : new Date(stored.contactMs).toISOString(),
+    last_contact_time: 'contactMs' in stage ? new Date(stage.contactMs).toISOString() : null,
     agent_version: report.agent_version,
     services: report.services.map(({ healthy, ...service }) => {
       const ready = service.ready && !isSilent && state === 'enrolled';
@@ -111,6 +114,7 @@ export function isScaledIn(host: Pick<EnrolledHost, 'self_enrolled'>, report: Ho
   return host.self_enrolled === true && report?.error === agentStoppedError;
 }
 
+/** A host that has never reported is also silent. */
 export function isHostSilent(runtime: ReportReader, stored: StoredHost, nowMs: number): boolean {
   return nowMs - stored.contactMs >= hostSilenceMs || isReportRestored(stored, runtime.rollback);
 }
@@ -134,5 +138,5 @@ export function readHostState(runtime: Reader, scope: Scope, stored: StoredHost)
   const isRemoved = findRetirement(getStore(runtime), stored.links.at(-1)?.principal ?? '') !== undefined;
   if (isRemoved || !hasSecretId(runtime, scope, stored)) return 'revoked';
   if (isHostDisabled(identities, stored)) return 'disabled';
-  return stored.expiresMs > 0 ? 'invited' : 'enrolled';
+  return decodeHostStage(stored).kind === 'invited' ? 'invited' : 'enrolled';
 }

@@ -6,6 +6,7 @@ import {
   readHost,
   isUnreported,
 } from '@lockstep/auth/identity/hosts/records';
+import { decodeHostStage, isSelfEnrolled } from '@lockstep/auth/identity/hosts/stage';
 import { readEntity } from '@lockstep/auth/identity/read-identity';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
@@ -42,7 +43,7 @@ export async function removeHost(
     throw new LockstepError('not-found', `host group "${group}" has no host "${name}"; see lockstep host list`);
   // The entry of a contained, invited host stays until the release. Otherwise its name could return in another group.
   // A host that has enrolled itself needs its bar before the release, after which its machine would return at once.
-  if (stored.machineId === '')
+  if (!isSelfEnrolled(stored))
     requireUncontained(runtime, `host "${name}"`, listHostPrincipals(runtime, getCallScope(call), stored));
   const data = { name, group, entity_id: findHostEntityId(call.state, stored) };
   const deletions = await buildBundleReportDeletions(runtime, call, [stored]);
@@ -66,9 +67,9 @@ export async function expireInvitation(
   openGroup: OpenGroup,
 ): Promise<Removal> {
   const stored = readHost(call.state, name);
-  if (stored === undefined || stored.expiresMs === 0) return { facts: [], parentFacts: [] };
+  if (stored === undefined || decodeHostStage(stored).kind !== 'invited') return { facts: [], parentFacts: [] };
   if (!isUnreported(call.state, stored)) return await leaveGroup(runtime, call, stored, openGroup);
-  // A report without a contact ends the invitation's timer.
+  // A report without a contact leads to the stage `expired`, and ends the invitation's timer.
   const ended = { type: 'hostReported', name, contactMs: 0, nextReportMs: 0, reportJson: '' } as const;
   return { ...buildRemoval(runtime, call, stored), facts: [ended] };
 }

@@ -6,6 +6,7 @@ import {
   readEnrollmentRule,
   readHost,
 } from '@lockstep/auth/identity/hosts/records';
+import { decodeHostStage, encodeHostStage } from '@lockstep/auth/identity/hosts/stage';
 import { shell } from '@lockstep/contract/command-line';
 import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -19,7 +20,7 @@ import { buildIdentity, issueSecretId, prepareHost } from '../create-host.ts';
 import type { OpenGroup } from '../group-requests.ts';
 import { enrollmentRate } from '../limits.ts';
 import { isHostDisabled, listHostPrincipals, readHostState } from '../read-hosts.ts';
-import { buildRemoval } from '../remove-host.ts';
+import { buildRemoval, type Removal } from '../remove-host.ts';
 import { requireUnbarred } from './barred-hosts.ts';
 import { type VerifiedMachine, verifyMachine } from './verify-machine.ts';
 
@@ -42,26 +43,33 @@ export async function enrollMachine(
   const machine = await verifyMachine(runtime, call, rule, login);
   const { name, id: machineId, caller } = machine;
   call.noteLogin({ role: rule.role, user: name });
+
+  // Check that the machine may have the name. Only a new host counts toward the rule's limit.
   requireUnbarred(runtime, call, { group, name });
   const before = readHost(call.state, name);
   if (before !== undefined) requireReplaceable(runtime, call, before, { ...machine, group });
   const expects = before === undefined ? [requireRoom(call, rule, name)] : [];
-  const nextEnrollmentMs = chargeEnrollment(call, name, before);
+  const nextEnrollmentMs = chargeEnrollment(call, name, before?.nextEnrollmentMs ?? call.now);
 
-  const host = { group, name, requests: openGroup({ ...call, caller }, group) };
-  const { mount, entry } = await prepareHost(runtime, { ...call, caller }, host);
-  const removal = before === undefined ? { facts: [], parentFacts: [] } : buildRemoval(runtime, call, before);
-  // The alias belongs to the AppRole mount, which may have been replaced.
+  // The request has no token, so the group's objects and the secret ID are written as the machine's login.
+  const machineCall = { ...call, caller };
+  const newHost = { group, name, requests: openGroup(machineCall, group) };
+  const { mount, entry } = await prepareHost(runtime, machineCall, newHost);
+  const removal: Removal = before === undefined ? { facts: [], parentFacts: [] } : buildRemoval(runtime, call, before);
+
+  // A returning host keeps its entity and alias, unless the AppRole mount, to which the alias belongs, was replaced.
   const keepsIdentity = before?.mountAccessor === mount.accessor;
+  const entityId = keepsIdentity ? before.entityId : entry.entityId;
   const identityFacts: readonly IdentityFact[] = keepsIdentity
     ? [{ type: 'hostRemoved', name }]
     : [...removal.facts, ...buildIdentity(call, removal.facts, entry)];
-  const entityId = keepsIdentity ? before.entityId : entry.entityId;
-  const { credentials, secretId, facts } = await issueSecretId(mount, host);
-  const times = { expiresMs: 0, contactMs: call.now, nextReportMs: 0, nextEnrollmentMs };
+
+  const { credentials, secretId, facts: groupFacts } = await issueSecretId(mount, newHost);
+  const stage = encodeHostStage({ kind: 'self-enrolled', contactMs: call.now, machineId, nextEnrollmentMs });
+  const host: StoredHost = { ...entry, ...secretId, ...stage, entityId, nextReportMs: 0 };
   return {
-    facts: [...identityFacts, { type: 'hostStored', ...entry, ...secretId, ...times, entityId, machineId }],
-    parentFacts: [...removal.parentFacts, ...facts],
+    facts: [...identityFacts, { type: 'hostStored', ...host }],
+    parentFacts: [...removal.parentFacts, ...groupFacts],
     expects,
     reply: { data: credentials },
     isSecret: true,
@@ -75,16 +83,20 @@ function requireReplaceable(
   before: StoredHost,
   { name, id, group }: VerifiedMachine & { readonly group: string },
 ): void {
-  const scope = getCallScope(call);
-  const principals = [...listHostPrincipals(runtime, scope, before), ...before.links.map((link) => link.principal)];
-  const state = readHostState(runtime, scope, before);
-  if (before.machineId !== id || before.group !== group)
+  const stage = decodeHostStage(before);
+  const isSameMachine = stage.kind === 'self-enrolled' && stage.machineId === id;
+  if (!isSameMachine || before.group !== group)
     throw new LockstepError(
       'failed-precondition',
       `the name "${name}" belongs to a host of another group, another login or an invitation; ` +
         `to free it, an administrator can run ${shell`lockstep host remove ${name}`}, and then ${shell`lockstep host allow ${name}`}`,
     );
-  if (state === 'contained') requireUncontained(runtime, `host "${name}"`, principals);
+
+  const scope = getCallScope(call);
+  if (readHostState(runtime, scope, before) === 'contained') {
+    const linked = before.links.map((link) => link.principal);
+    requireUncontained(runtime, `host "${name}"`, [...listHostPrincipals(runtime, scope, before), ...linked]);
+  }
   if (isHostDisabled(call.state, before))
     throw new LockstepError(
       'failed-precondition',
@@ -103,10 +115,14 @@ function requireRoom(call: Call, { group, hostsMax }: EnrollmentRule, name: stri
   return { kind: 'below', key: groupHostCountKey(group), limit: hostsMax };
 }
 
-/** Returns the host's next `nextEnrollmentMs`. */
-function chargeEnrollment({ now }: Call, name: string, before: StoredHost | undefined): number {
+/**
+ * Counts an enrollment toward `enrollmentRate`, and returns the host's new `nextEnrollmentMs`.
+ *
+ * @param storedMs - Its value before this enrollment, or the current time for a new host.
+ */
+function chargeEnrollment({ now }: Call, name: string, storedMs: number): number {
   const { intervalMs, burst } = enrollmentRate;
-  const nextMs = Math.max(now, before?.nextEnrollmentMs ?? 0) + intervalMs;
+  const nextMs = Math.max(now, storedMs) + intervalMs;
   if (nextMs - now > burst * intervalMs)
     throw new LockstepError(
       'rate-limited',

@@ -7,6 +7,7 @@ import {
   readHost,
   readSilenceCheck,
 } from '@lockstep/auth/identity/hosts/records';
+import { isSelfEnrolled } from '@lockstep/auth/identity/hosts/stage';
 import type { Call } from '@lockstep/contract/engine';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { getScanState } from '../../../../background/credential-scans.ts';
@@ -107,7 +108,7 @@ async function listRemovableHosts(runtime: StateReader, call: Call, group: strin
     isHostDisabled(getScanState(runtime, scope.mounts.identity), host);
   const hosts: StoredHost[] = [];
   for await (const host of scanHosts(runtime, call, groupHostsPrefix(group))) {
-    if (host.machineId === '') continue;
+    if (!isSelfEnrolled(host)) continue;
     if (!isHostSilent(runtime, host, call.now) || !isRestricted(host)) hosts.push(host);
   }
   return hosts;
