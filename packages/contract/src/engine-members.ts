@@ -84,7 +84,7 @@ export interface EngineLoginMembers<Fact> {
   readonly machineLogin?: MachineLogin | undefined;
 }
 
-/** How a machine proves its name with an auth method. See docs/design/enrollment.md. */
+/** How a machine proves its name with an auth method. See `server/features/workloads/hosts/feature.ts`. */
 export interface MachineLogin {
   /** The start of a role's path, relative to the mount, such as `role/`. */
   readonly roleFolder: string;

@@ -1,5 +1,5 @@
-// A host may mint a JWT-SVID for each of its services, and log in with it.
-// An implied login makes the checks of both requests, but signs and stores nothing. See docs/design/delivery.md.
+// A host may mint a JWT-SVID for each of its services, and log in with it. An implied login makes the checks of both
+// requests, but signs and stores nothing. See `server/features/workloads/delivery/log-in-service.ts`.
 import type { KeyObject } from 'node:crypto';
 import type { JsonObject } from './base/json.ts';
 import type { Link } from './provenance.generated.ts';

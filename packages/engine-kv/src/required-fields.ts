@@ -1,5 +1,9 @@
-// Keeps a write from removing a field that a service requires, or adding one that keeps the service from starting.
-// See "Required fields" in docs/design/services.md.
+// Keeps a write from removing a field that a service requires, or adding one that would set a reserved variable. The
+// second check only warns early: `run` and the agent enforce that rule.
+//
+// A service never requires a reserved field, and a rollback to the preceding version is never refused, so each forced
+// write can be undone. A plain write of the preceding version's data counts as a rollback only with check-and-set, and
+// only for a client that may read the secret. Another client could use the exception to test guesses.
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';

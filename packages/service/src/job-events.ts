@@ -1,5 +1,7 @@
 // The events whose CI jobs may log in as a service. A job that an outsider has started can have the ref of a trusted
-// branch, so a branch or an environment alone does not show who controls the job's input.
+// branch, so a branch or an environment alone does not show who controls the job's input. A login therefore also
+// compares the claim `event_name` or `pipeline_source` with the place's events. The server makes this check and not the
+// derived role, so a stored role needs no rewrite.
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ServicePlace } from '@lockstep/reports/service-reports';
 

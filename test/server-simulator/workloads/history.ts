@@ -1,5 +1,6 @@
 // Invariants: an object's history has each of its changes once, in order and with its author. The health of services
-// agrees with their secrets, and names only those that the client can read. See docs/design/services.md.
+// agrees with their secrets, and names only those that the client can read. See `server/features/workloads/history` and
+// `services/health`.
 import { isDeepStrictEqual } from 'node:util';
 import type { ObjectHistory } from '@lockstep/reports/history-reports';
 import type { ServiceHealth } from '@lockstep/reports/service-reports';

@@ -1,5 +1,5 @@
 // Invariant: each login or permission that a delivery reuses equals the one that the node would compute now.
-// See "Kept results" in docs/design/delivery.md.
+// See `server/features/workloads/delivery/caches.ts`.
 import { subscribe } from 'node:diagnostics_channel';
 import type { Workload } from '../workload.ts';
 

@@ -1,6 +1,6 @@
 // Invariants: a service obtains a secret only while its owner has the path and allows its place, and its leases end
 // with that access. It works again once the access is back. A job logs in only for an allowed event.
-// See "The owner's grant" in docs/design/services.md.
+// See `server/request/services/review-grant.ts`.
 import type { SeededRandom } from '../../simulator/random.ts';
 import type { Response } from '../client.ts';
 import { Register } from '../register.ts';

@@ -1,5 +1,5 @@
 // Invariants: under any owner record, a service stays within its policies and places, and its members gain no access.
-// `access` lists each member who can declare a service for a secret. See "Owner records" in docs/design/services.md.
+// `access` lists each member who can declare a service for a secret. See `server/request/services/owner-records.ts`.
 import type { PathReport } from '@lockstep/reports/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createLogin, type LogIn } from '../approle.ts';

@@ -1,6 +1,6 @@
 // Invariants: a service logs in only from its place, and obtains its needs and nothing else. A move, a deletion and a
 // host's removal revoke its credentials, and leave no derived object. Only the server writes derived objects, and a
-// member cannot take a service out of its owner's record. See docs/design/services.md.
+// member cannot take a service out of its owner's record. See `server/features/workloads/services/feature.ts`.
 import { randomUUID, X509Certificate } from 'node:crypto';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createLogin } from '../approle.ts';

@@ -1,4 +1,12 @@
-// Replaces the polls of a host's workloads with one request to `sys/revalidate`. See docs/design/revalidation.md.
+// Replaces the polls of a host's workloads with one request to `sys/revalidate`.
+// `server/features/workloads/revalidation/feature.ts` has the server's guarantees.
+//
+// An item that is not confirmed repeats its own request, which delivers the new value or reports the error. So does
+// every item if the request fails, but an overloaded cluster first gets retries for one interval. If the server refuses
+// the route, as Vault does, the items poll for 15 minutes. Each is also read once a day.
+//
+// Folders, static credentials and the secrets of plugins have no tag, so the agent polls them. It polls each trust
+// bundle once for the host, in the same batch as the revalidation.
 import type { Outcome } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
 import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';

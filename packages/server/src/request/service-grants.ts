@@ -1,4 +1,7 @@
-// What the owner of a service still grants it. See "The owner's grant" in docs/design/services.md.
+// What the owner of a service still grants it. `services/review-grant.ts` computes that.
+//
+// Each node keeps a grant with the version of every key that the review has read, and each use compares those versions.
+// Transactions, subscriptions and the kept results of deliveries therefore depend on the same keys.
 import type { Capability } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { MountId } from '@lockstep/contract/ids';

@@ -1,4 +1,4 @@
-// A service works only while its owner would still grant it. See "The owner's grant" in docs/design/services.md.
+// A service works only while its owner would still grant it. See `server/request/services/review-grant.ts`.
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ImpactReport } from '@lockstep/reports/access-reports';
 import type { ServiceCheck } from '@lockstep/reports/service-reports';

@@ -1,4 +1,4 @@
-// Limits the tokens of a service to what its owner still grants. See "The owner's grant" in docs/design/services.md.
+// Limits the tokens of a service to what its owner still grants. See `request/services/review-grant.ts`.
 import { getTokenNamespace, type Token } from '@lockstep/auth/token/lookup';
 import type { Capability } from '@lockstep/contract/engine';
 import { isAddressInCidrs } from '@lockstep/net/cidr';

@@ -1,4 +1,4 @@
-// Refuses the tokens of a service whose subject or host is disabled. See docs/design/services.md.
+// Refuses the tokens of a service whose subject or host is disabled. See `request/login/service-login.ts`.
 import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { toLinkedEntities } from '@lockstep/auth/token/links';
 import type { Token } from '@lockstep/auth/token/lookup';

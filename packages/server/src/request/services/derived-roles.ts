@@ -1,3 +1,8 @@
+// Protects the objects that services and host groups derive.
+//
+// Admission refuses a client's write or deletion of one, even with a root token. The check uses the request's canonical
+// and equivalent paths, so it also covers `sys/policy` and the routes for one field of an AppRole. An administrator can
+// still manage a host group's secret IDs, but cannot import any.
 import type { Caller } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isListOperation } from '@lockstep/contract/operation';

@@ -1,4 +1,4 @@
-// The access that an owner can pass on to its services. See "No escalation" in docs/design/services.md.
+// The access that an owner can pass on to its services. `features/workloads/services/ownership.ts` lists the rules.
 import {
   findGroupByName,
   resolveDescendantGroups,

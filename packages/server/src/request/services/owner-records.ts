@@ -1,4 +1,19 @@
-// Compares the place of a service with the owner records. See "Owner records" in docs/design/services.md.
+// Compares the place of a service with the owner records.
+//
+// `sys/service-owners/NAME` lists the places of a group's services. Every write of a service must lie within it, even
+// with `sudo`. Only a caller with `sudo` can write a service whose owner has no record.
+//
+// - A record is found by the group's ID, and otherwise by its name. So it binds a renamed group, and a new group of
+//   that name.
+// - A group without a record inherits those of its nearest ancestors, and each must allow the place.
+// - Without `sudo`, a service can be created only if the policies of its owner, or of that group's parents, allow
+//   `create` on its path. A member of two teams therefore cannot delete one team's service, and take its name and
+//   SPIFFE ID to the other's places.
+// - Each login of a service applies the `token_bound_cidrs` and `token_max_ttl` of all its owner's records. The login
+//   role does not show them, because one transaction could not rewrite the roles of thousands of services.
+// - A record's `policies` replace the owner's in the check of needs. A member then needs no access of her own, but her
+//   `deny` rules apply. Any other caller must still have each need. A new group of the record's name does not get them.
+// - Like a policy, an entry names an auth mount by its current path, and applies in its own namespace.
 import { effectiveGroupsPerEntityMax, membershipsPerEntityMax } from '@lockstep/auth/identity/limits';
 import {
   findGroupByName,

@@ -1,4 +1,17 @@
-// Repeats the owner's part of the checks of a service's write. See "The owner's grant" in docs/design/services.md.
+// Repeats the owner's part of the checks of a service's write. The result is the service's *grant*. Nothing stores it,
+// so it applies to services of every release, and a service works again when the access returns.
+//
+// - If the owner lacks a path or has it only with constraints, or a named PKI role refuses the names, the derived
+//   policy applies without that rule.
+// - If an owner record does not list one of several host groups, the tokens, logins and SVIDs of that group are
+//   refused.
+// - If an owner record does not list the place, or the owner is gone or has lost the records of the service's last
+//   write, all tokens, logins and SVIDs are refused, and the derived policy has no rules.
+// - If an owner record has `token_bound_cidrs`, a request from another address is refused.
+//
+// A rule is removed and not denied, so what an administrator gives to the service's entity remains. A derived policy
+// does not count among an owner's, because a service could then keep its own access. An impact report runs the same
+// review on its overlay.
 import { LockstepError } from '@lockstep/contract/errors';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';

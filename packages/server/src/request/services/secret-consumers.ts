@@ -1,4 +1,8 @@
-// Tells a KV mount which services a write would break. See "Required fields" in docs/design/services.md.
+// Tells a KV mount which services a write would break. `engine-kv/required-fields.ts` then checks the write.
+//
+// A service's record stores what it requires of each KV secret, and its transaction updates an index from the path to
+// the services. Like a definition, the index does not follow a mount that moves. A KV write depends on its path's
+// entry, so it commits before or after a service's write.
 import type { Caller } from '@lockstep/contract/engine';
 import type { FieldChange, Objection, SecretConsumers } from '@lockstep/contract/secret-consumers';
 import type { ServiceDefinition } from '@lockstep/reports/service-reports';

@@ -1,4 +1,8 @@
-// The links by which a deletion or move ends a service's credentials. See "Revocation" in docs/design/services.md.
+// The links by which a deletion or move ends a service's credentials.
+//
+// Deleting a service, or changing its place, retires it. While a host group remains, only the removed groups are
+// retired. The block refuses the earlier tokens and SVIDs, even if the name is used again, and after a restore, a
+// rewind or a failback.
 import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { findRetirement } from '@lockstep/auth/token/containment/retirements';
 import type { Block } from '@lockstep/auth/token/facts.generated';

@@ -1,4 +1,8 @@
-// A host receives the events of its services' paths. See "The owner's grant" in docs/design/services.md.
+// A host receives the events of its services' paths.
+//
+// A host group's policy is not narrowed to what the owners still grant, because each request of a host would then
+// depend on the owners of all its services. Instead, a host's subscription omits an event if every service of the group
+// that watches the path has lost it. A host keeps its reports of trust bundles until the service's next write.
 import { hostGroupRolePrefix } from '@lockstep/service/names';
 import { readHostGroup, readServiceRecord } from '../../../apply/services/records.ts';
 import type { PermissionSource } from '../../../request/authorize/authenticate.ts';

@@ -1,4 +1,17 @@
-// The results that a node keeps between deliveries. See "Kept results" in docs/design/delivery.md.
+// The results that a node keeps between deliveries. A host polls every minute, and almost nothing changes in between.
+//
+// An implied login is computed once for each host, with that host's own policies, links and address. The admission of a
+// read depends only on the service's entity and policies, so it is computed once for all hosts of the service.
+//
+// The caches hold no secret's value, and no error. They omit a result that time alone could change, which is one that
+// involves an access grant. These steps run in every delivery:
+//
+// - The pipeline authenticates the host's token.
+// - The KV engine finds the latest version of each secret, which can expire without a write.
+// - Each sent value counts toward its quotas.
+// - The audit line and the uses name each read.
+//
+// `test/server-simulator/workloads/kept-results.ts` computes each reused result again, and compares the two.
 import type { Token } from '@lockstep/auth/token/lookup';
 import type { ParsedService } from '@lockstep/service/parse-definition';
 import type { ServiceRecord } from '../../../apply/services/facts.generated.ts';

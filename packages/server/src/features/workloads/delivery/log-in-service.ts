@@ -1,4 +1,27 @@
-// A host acts as a service exactly if it could mint the service's JWT-SVID, and log in with that.
+// A host acts as a service exactly if it could mint the service's JWT-SVID, and log in with that. The signature and the
+// stored token would prove nothing that the host's token does not, so an implied login only makes the checks:
+//
+// 1. The host's policies must allow the mint, and its group's SPIFFE role must allow the service.
+// 2. The auth mount must accept the trust domain and the audience, and its role the SPIFFE ID. With `profile=local`,
+//    its `mount` must be the one that would sign. With another profile, its trust bundle must have that mount's current
+//    JWT key.
+// 3. The service's owner must allow the host group, no block may refuse a link, the entity must be enabled, and the
+//    address must lie within the owner's `token_bound_cidrs`.
+// 4. No MFA enforcement may apply, because a host has no passcode.
+//
+// Disabling the auth mount or replacing its trust bundle therefore stops the next delivery. A service's first implied
+// login creates its entity. The reads of a service can yield, so the node then checks that nothing on which the login
+// depended has changed. Otherwise it drops the values, and reads the service again.
+//
+// These controls apply only when a token is issued:
+//
+// - `token_max_ttl` limits the time until a login's checks are repeated. Every delivery repeats them, or confirms that
+//   nothing they depend on has changed.
+// - Lease count quotas limit stored tokens, and an implied login stores none.
+// - Rate limit quotas on the mint and the login limit new tokens, not the reads of a token. To limit deliveries, set a
+//   quota on `sys/hosts/self/deliver` or on the secrets.
+// - The expiry or revocation of the SPIFFE mount's issuer ends the trust in a key, and an implied login relies on no
+//   signature. To stop a host, contain it.
 import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { UnsignedSvid } from '@lockstep/contract/implied-login';

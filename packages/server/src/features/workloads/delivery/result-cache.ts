@@ -1,4 +1,9 @@
-// See "Kept results" in docs/design/delivery.md.
+// With each result, the cache keeps the version of every key that the computation has read, including the reads that a
+// transaction would ignore. Each delivery waits for all acknowledged writes, and then compares those versions. If one
+// differs, or a snapshot was restored, the result is computed again. No code has to invalidate a result.
+//
+// A result is evicted after 10 to 20 minutes without a use, so the results of removed hosts and replaced tokens do not
+// fill the node's memory.
 import type { MountId } from '@lockstep/contract/ids';
 import { ReadSet } from '@lockstep/contract/read-set';
 import { createLruCache, type LruCache } from '@lockstep/net/lru-cache';

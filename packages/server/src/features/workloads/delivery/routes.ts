@@ -1,4 +1,4 @@
-// START HERE: the request in which a host receives its services. docs/design/delivery.md explains it.
+// The request in which a host receives its services. `feature.ts` has the terms and the invariants.
 import { defineRoutes, noFacts } from '@lockstep/contract/built-in-route';
 import { createRouteFactory, type Engine } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';

@@ -1,4 +1,4 @@
-// START HERE: the routes under `sys/hosts`. A host is an entity with a secret ID of its group's AppRole.
+// The routes under `sys/hosts`, and the timers of hosts. `feature.ts` has the rules.
 import { type IdentityFact, identityFacts, type StoredHost } from '@lockstep/auth/identity/facts.generated';
 import { groupHostCountPrefix, hostPrefix, silenceCheckPrefix } from '@lockstep/auth/identity/hosts/records';
 import {

@@ -1,4 +1,14 @@
-// Tells a client which of its tokens, leases and earlier reads have changed. See docs/design/revalidation.md.
+// Serves `sys/revalidate`. `feature.ts` has the terms and the invariants.
+//
+//     POST /v1/sys/revalidate
+//     {"holders": [{"token": "hvs.…", "reads": {"secret/data/shop/api": "W/\"3-1767225600000-812\""},
+//                   "leases": ["database/creds/shop/…"]}]}
+//
+//     {"data": {"holders": [{"valid": true, "changed": [], "lease_ttls": [2710]}]}}
+//
+// The response has the holders in the same order. `valid` is false if the token is not confirmed, and `changed` lists
+// the paths to read again. `lease_ttls` has the remaining seconds of each lease, or 0 if it is not confirmed. Paths are
+// API paths without `/v1/`.
 import { isSessionCredential } from '@lockstep/auth/token/session-credential';
 import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
 import { defineRoutes, noFacts } from '@lockstep/contract/built-in-route';

@@ -1,4 +1,23 @@
-// Makes the stored policies and roles match those that a service or host group derives.
+// Makes the stored policies and roles match those that a service or host group derives:
+//
+// - The policy `service/NAME` has the declared paths, the events of those and of its trust bundles, revoking the leases
+//   of its database roles, and reading its definition. In a pod or job, it also has minting its SVIDs, and reporting
+//   the trust bundles that its owner may report.
+// - The login role `service-NAME` is a SPIFFE role on hosts, a Kubernetes role in a pod, and in a job a JWT role with
+//   the repository, and the ref or environment. Its tokens last an hour, and a day with renewals.
+// - The SPIFFE role `service-NAME` exists for pods and jobs, if the namespace has the mount. The ID is `/service/NAME`
+//   in every place.
+// - The PKI role `service-NAME` is a copy of the named role that allows only the declared names and TTL, also through
+//   `not_after`. A service uses one role of each mount.
+// - The policy, AppRole and SPIFFE role `hosts-GROUP` let hosts mint the SVIDs of the group's services, and receive the
+//   events of their paths and trust bundles. A group without services has no SPIFFE role.
+//
+// `NestedRequests` runs the ordinary handler of each object, audits it, and adds its facts to the service's
+// transaction. So a failure leaves all objects or none, and quotas apply to the whole. A record refers to its objects
+// by mount ID, so it finds them after a mount has moved.
+//
+// `request/services/derived-roles.ts` keeps clients from changing these objects. An object can still be lost with its
+// mount, or become outdated when the SPIFFE configuration changes. A check reports that, and the next write repairs it.
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { type DerivedObject, getCompleteData, listEditedFields } from '@lockstep/service/derived-object';

@@ -1,4 +1,5 @@
-// Ends the leases that a service may no longer obtain. See "The owner's grant" in docs/design/services.md.
+// Ends the leases that a service may no longer obtain. A lease is lost if its place is, or if neither its token nor the
+// owner has its path. `request/services/review-grant.ts` decides what the owner still grants.
 import { readTokenRecord } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { mapYielding } from '@lockstep/contract/work-budget';

@@ -1,4 +1,20 @@
-// The rules that keep a team from gaining access through a service. See "No escalation" in docs/design/services.md.
+// The rules that keep a team from gaining access through a service. This file checks the caller and the owner.
+// `request/services` and `packages/service` check the needs.
+//
+// - The caller must belong to the owner, or have `sudo`. Changing the owner needs `sudo`. A token with an access grant
+//   cannot change a service.
+// - Both the caller and the owner must have each need, by a rule without constraints, unless an owner record has
+//   policies. The check uses the path's canonical form and its aliases, as a request does.
+// - The owner has the policies of the group and its parents. A template that depends on the member grants nothing, and
+//   a templated `deny` matches any value.
+// - A path has only characters without a meaning in a policy, and lies in a secrets engine of the same namespace.
+// - The named PKI role must allow each name without its identity templates. A role that allows a domain also allows
+//   that domain's email addresses, so the copy ignores the names in a CSR, and the policy refuses `@`.
+// - An entry of `allow` is the path of a route without `sudo`. It is refused if the request's body would select an
+//   alias, because the owner's rules for that alias would not bind the service.
+// - A definition names no policy, token setting or user claim.
+// - Only a token with the derived policy, or with `sudo`, can issue from a derived PKI or SPIFFE role. A rule such as
+//   `pki/issue/*` is not enough.
 import { findGroupByName } from '@lockstep/auth/identity/read-identity';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';

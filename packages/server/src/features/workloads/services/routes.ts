@@ -1,4 +1,4 @@
-// START HERE: the routes under `sys/services`. docs/design/services.md explains the mechanism.
+// The routes under `sys/services`. `feature.ts` has the terms and the invariants.
 import { createRolloutRoutes } from './rollout-routes.ts';
 import { createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
 import {

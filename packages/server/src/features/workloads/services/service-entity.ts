@@ -1,3 +1,8 @@
+// The entities that the logins of a service create.
+//
+// A service's deletion also deletes its entities, unless an administrator has edited or contained them. Changing the
+// place of such a service, or using its name again, needs `sudo`. Listing the entity in a group of any namespace, an
+// OIDC assignment or an MFA enforcement counts as an edit.
 import { findAliasByName, listDirectGroups, readEntity } from '@lockstep/auth/identity/read-identity';
 import { findAssignment, listNames } from '@lockstep/auth/identity/provider/records';
 import type { Alias } from '@lockstep/auth/identity/facts.generated';

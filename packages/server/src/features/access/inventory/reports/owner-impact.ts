@@ -1,4 +1,4 @@
-// The effects of changes on what owners grant their services. See "The owner's grant" in docs/design/services.md.
+// The effects of changes on what owners grant their services. See `request/services/review-grant.ts`.
 import { readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
 import { formatMetadataAlias } from '@lockstep/auth/roles/role-name';
 import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';

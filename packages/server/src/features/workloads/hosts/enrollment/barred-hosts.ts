@@ -1,5 +1,8 @@
-// A host that is removed by hand is barred: its name cannot enroll itself until an administrator allows that.
-// The record lasts for ever, but a promotion can lose it. A retirement, which a failback repeats, also bars the name.
+// A host that is removed by hand is barred: its name cannot enroll itself until an administrator allows that. A bar
+// covers only the name, so a machine that has a second identity with another name can enroll under that.
+//
+// The record lasts for ever, but a promotion can lose it. A retirement, which a failback repeats, therefore also bars
+// the name in the host's own group for 32 days. `allow` deletes both.
 import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
 import { barredHostPrefix, findBarringGroup, isBarredByRemoval } from '@lockstep/auth/identity/hosts/records';
 import { buildRetirementDeletion, findRetirement, readRetirement } from '@lockstep/auth/token/containment/retirements';

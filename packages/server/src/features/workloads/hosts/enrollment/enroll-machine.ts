@@ -1,4 +1,12 @@
-// START HERE: a machine becomes a host without an invitation. docs/design/enrollment.md explains the mechanism.
+// A machine becomes a host without an invitation. `../feature.ts` has the rules.
+//
+//     POST /v1/sys/hosts/groups/web/enroll
+//     {"login": {"jwt": "eyJ…"}}
+//
+//     {"data": {"name": "i-0a1b2c", "group": "web", "role_id": "…", "secret_id": "…"}}
+//
+// The request needs no token. The response is what an invitation unwraps to, so all later requests are those of any
+// host. The agent's side is `agent/daemon/self-enrollment.ts`.
 import type { EnrollmentRule, IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
 import {
   countGroupHosts,

@@ -1,4 +1,10 @@
-// The routes under `sys/enrollment-rules`.
+// The routes under `sys/enrollment-rules`. A rule gives others what an invitation gives, for as long as it exists, so a
+// containment of its writer lists the write for review.
+//
+// A rule names its mount by ID, in its own namespace. It follows a mount that moves, and stops working if the mount is
+// disabled, even if another one takes its path. It names its role by name, so whoever may write or recreate that role
+// decides which machines enroll. `lockstep access` shows the role and its writers, and an impact check names the group
+// if a change may make the role refuse machines.
 import type { EnrollmentRule, IdentityFact } from '@lockstep/auth/identity/facts.generated';
 import { enrollmentRulePrefix, readEnrollmentRule } from '@lockstep/auth/identity/hosts/records';
 import { roleNameField } from '@lockstep/auth/roles/role-name';

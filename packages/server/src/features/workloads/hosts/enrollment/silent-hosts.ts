@@ -1,4 +1,22 @@
-// Removes the silent hosts of a group. See "Silent hosts" in docs/design/enrollment.md.
+// Removes the silent hosts of a group.
+//
+// A host's reports already store the time of its last contact, so a poll needs no further write. Each rule with
+// `remove_after` has one timer, which runs ten minutes before the oldest contact reaches that age, and from then on
+// once a minute. Each run is one write.
+//
+// The timer removes a host only after a *streak* of ten runs, which shows that the cluster has been committing writes
+// while the host stayed silent. The streak is replicated, so it survives an election. It starts again after:
+//
+// - a run that is over two minutes late, as after an outage, a seal or a forward step of the clock;
+// - a restore, a forced recovery or a promotion;
+// - a change in whether any host of the namespace has reported in the last three minutes.
+//
+// A rewind of the time moves the contacts and the timer alike. A failure that cuts off only some hosts looks like their
+// end, and removes them. A host that has enrolled repeatedly stays for up to 100 minutes, because its removal would
+// reset the limit on its enrollments.
+//
+// A removed host loses its slot in a rollout at the rollout's next request. A host that disappears during its own trial
+// keeps the slot for five minutes, and can then halt the revision.
 import type { IdentityFact, SilenceCheck, StoredHost } from '@lockstep/auth/identity/facts.generated';
 import {
   groupHostsPrefix,
@@ -31,10 +49,7 @@ interface SilenceRemoval extends Removal {
   readonly removed?: readonly StoredHost[];
 }
 
-/**
- * Handles a group's timer, and sets it again. It removes a host only after a streak of punctual checks, which shows
- * that the cluster has been committing writes. An outage, a seal, a restore and a step of the clock end the streak.
- */
+/** Handles a group's timer, and sets it again. */
 export async function checkSilentHosts(runtime: StateReader, call: Call, group: string): Promise<SilenceRemoval> {
   const { removeAfterSeconds = 0 } = readEnrollmentRule(call.state, group) ?? {};
   if (removeAfterSeconds === 0) return { facts: [], parentFacts: [] };
@@ -79,7 +94,10 @@ export async function checkSilentHosts(runtime: StateReader, call: Call, group: 
   };
 }
 
-/** Call it after the commit. No request causes these removals, so the audit log lacks them. */
+/**
+ * Call it after the commit. A leader that fails in between loses the lines.
+ * No request causes these removals, so the audit log lacks them.
+ */
 export function logSilentHostRemovals(log: Logger, call: Call, hosts: readonly StoredHost[]): void {
   const namespace = getCallScope(call).path;
   for (const { name, group, contactMs } of hosts)

@@ -1,4 +1,40 @@
-// Runs the login that an enrollment rule names. Like a delivery's implied login, it stores no token and no entity.
+// Runs the login that an enrollment rule names, with the request's `login`, the rule's role and the client's
+// certificate.
+//
+// Like a delivery's implied login, it applies the blocks, the role's `token_bound_cidrs` and the state of an existing
+// entity, and refuses if an MFA enforcement applies. It counts toward the rate limit quotas of the login path, and
+// `lockstep auth explain` shows its failures. It stores no token and no entity. Exchanging a token instead would leave
+// an entity for each machine, and would accept a token from before the role was narrowed.
+//
+// # Names
+//
+//   Method  The host's name                                     Must also match for the same machine
+//   aws     The name of the role session. An IAM user has none  The unique ID of the IAM role
+//   jwt     The role's `user_claim`                             `iss` and `sub`
+//   cert    The common name
+//
+// The name is converted to lower case. A name that needs any other change is refused, because two names could then
+// become one. A machine's ID is a digest of the mount's ID, the role's name, the original name and the last column.
+//
+// The server cannot tell a credential's holder from someone who has copied it. As at a login, a signed AWS request
+// works for 15 minutes, and a JWT until it expires. A copy can enroll only under its own name. That ends the machine's
+// login, and the machine's next enrollment ends the copy's.
+//
+// # Containment
+//
+// The host's secret ID inherits the login's links. Containing the login name, or whoever obtained the certificate from
+// this cluster, therefore also blocks the host. The host's caller in the access inventory keeps its name and those
+// login names, because reports and containments need them after the host's removal.
+//
+// A containment of `host:NAME` blocks the host's login name, so it also works after a removal for silence, and survives
+// a restore. With `jwt` and `cert`, it also blocks the machine's login name at the rule's mount, so the machine can
+// neither log in there nor enroll in another group. With `aws` it does not, because machines may share that name.
+//
+// If an ordinary login has given the machine an entity, a bare `NAME` still selects the host, unless that entity has
+// another alias. If `NAME` is both a removed host and another login or entity, the error offers both. That search reads
+// every recorded caller, so it runs only while the namespace has a rule; `host:NAME` always finds the host. An existing
+// host hides a removed one of the same name. If the two enrolled through different mounts and groups, the removed one
+// must also be contained by its entity ID.
 import { hash } from 'node:crypto';
 import type { EnrollmentRule } from '@lockstep/auth/identity/facts.generated';
 import { readEntity } from '@lockstep/auth/identity/read-identity';

@@ -1,4 +1,8 @@
 // Tests each step of a delivery, without a login and without creating a credential or recording a use.
+//
+// The check runs the validation of the real handlers, and evaluates the ACL that a login would get. It connects to a
+// dynamic role's database, but creates no account. Only a delivery tests a role's statements, a template's optional
+// fields, the issuer of a pod's or job's token, login MFA and quotas.
 import { checkRollout } from './rollout.ts';
 import type { ServiceCheck, ServiceCheckStep } from '@lockstep/reports/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';

@@ -1,4 +1,8 @@
 // Collects a service's denials from the memory of all members.
+//
+// Each node keeps the latest denials, reads of missing secrets and failed logins of 1,000 services. A search of the
+// audit log would need a file device, and would read the requests of all clients. A restart loses a node's denials, and
+// the status then says so.
 import { shell } from '@lockstep/contract/command-line';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import type { Call } from '@lockstep/contract/engine';

@@ -1,4 +1,5 @@
-// The routes that tell an owner why a service fails. `reports/service-reports.ts` declares their responses.
+// The routes that tell an owner why a service fails. `reports/service-reports.ts` declares their responses. They name
+// only what the service declares and the hosts that deliver it, and each scan has a limit.
 import { createRouteFactory, type Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';

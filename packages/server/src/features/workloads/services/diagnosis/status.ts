@@ -1,4 +1,5 @@
-// Reports where a service runs, what it holds, and what it was denied.
+// Reports where a service runs, what it holds, and what it was denied. It joins the hosts' reports with the access
+// inventory.
 import { formatRollout, openRollout } from './rollout.ts';
 import { tokensByAuthMountPrefix } from '@lockstep/auth/token/keys';
 import { keepIfAlive, readTokenRecord } from '@lockstep/auth/token/lookup';

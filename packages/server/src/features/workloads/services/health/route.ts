@@ -1,5 +1,8 @@
-// Serves `sys/service-health`. A request checks for a limited time, beginning with the services whose results are
-// oldest.
+// Serves `sys/service-health`, which runs the check on each service that the client can read, without database
+// connections and denials. A request checks for a limited time, beginning with the services whose results are oldest.
+//
+// The check has no client, so its result names no other field of a secret, and clients share it. Only a reader of the
+// service's `check` gets the message.
 import { type Call, createRouteFactory, type Route } from '@lockstep/contract/engine';
 import { booleanField, type FieldValues, integerField } from '@lockstep/contract/fields';
 import type { ServiceHealth, ServiceResult } from '@lockstep/reports/service-reports';
