@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { AutopilotHost } from '@lockstep/core/autopilot/autopilot';
-import type { AutopilotStep } from '@lockstep/core/autopilot/next-step';
+import type { AutopilotStep } from '@lockstep/core/autopilot/step';
 import { getDefaultMembershipChangeRules, getMembershipIndex } from '@lockstep/core/members/plan-change';
 import type { NodeOptions } from '@lockstep/core/node-options';
 import type { StateMachine } from '@lockstep/core/port';

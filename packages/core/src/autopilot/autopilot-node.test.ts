@@ -14,7 +14,7 @@ import {
 import type { AutopilotQueryOutcome } from '../port.ts';
 import { buildDiskSpace, type TestNode, type TestNodes } from '../test-nodes.fixture.ts';
 import type { AutopilotHost, AutopilotStepOutcome } from './autopilot.ts';
-import type { AutopilotStep } from './next-step.ts';
+import type { AutopilotStep } from './step.ts';
 import type { AutopilotRules } from './rules.ts';
 
 const minuteMs = 60_000;

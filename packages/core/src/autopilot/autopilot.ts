@@ -11,7 +11,8 @@ import type { Membership, MembershipStep } from '../raft/types.ts';
 import { isSwitchingRegions } from '../regions/regions.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
 import { type ClusterHealth, computeClusterHealth, type AutopilotMemberState } from './autopilot-state.ts';
-import { type AutopilotInput, type AutopilotStep, planNextAutopilotStep } from './next-step.ts';
+import { planNextAutopilotStep } from './next-step.ts';
+import type { AutopilotInput, AutopilotStep } from './step.ts';
 import type { AutopilotRules } from './rules.ts';
 import { type HealthHistory, updateHealthHistory } from './health-history.ts';
 

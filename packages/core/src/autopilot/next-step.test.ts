@@ -9,7 +9,8 @@ import { changeMembership } from '../raft/membership.ts';
 import { buildMember } from '../members/test-members.fixture.ts';
 import type { MemberStatusReport } from '../members/member-reports.ts';
 import { defaultRaftTimings } from '../clocks/timings.ts';
-import { type AutopilotStep, planNextAutopilotStep } from './next-step.ts';
+import { planNextAutopilotStep } from './next-step.ts';
+import type { AutopilotStep } from './step.ts';
 import type { AutopilotRules } from './rules.ts';
 import { type HealthHistory, updateHealthHistory } from './health-history.ts';
 

@@ -1,7 +1,7 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import type { AutopilotHost } from '../autopilot/autopilot.ts';
-import type { AutopilotStep } from '../autopilot/next-step.ts';
+import type { AutopilotStep } from '../autopilot/step.ts';
 import { defaultRaftTimings } from '../clocks/timings.ts';
 import { planForcedMembership } from '../members/force-membership.ts';
 import type { LeaderClusterView } from '../members/members-view.ts';

@@ -1,5 +1,5 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { AutopilotInput, AutopilotStep } from '../autopilot/next-step.ts';
+import type { AutopilotInput, AutopilotStep } from '../autopilot/step.ts';
 import { getMembershipIndex, planMembershipChange, type RequestedMembershipChange } from '../members/plan-change.ts';
 import type { MembershipStep } from '../raft/types.ts';
 import { checkRegionReadiness, findLeadershipProblem } from './plan-switch.ts';

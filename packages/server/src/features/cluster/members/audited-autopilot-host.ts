@@ -1,5 +1,5 @@
 import type { AutopilotHost, AutopilotStepOutcome } from '@lockstep/core/autopilot/autopilot';
-import type { AutopilotStep } from '@lockstep/core/autopilot/next-step';
+import type { AutopilotStep } from '@lockstep/core/autopilot/step';
 import type { AutopilotRules } from '@lockstep/core/autopilot/rules';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ReadableState } from '@lockstep/contract/state';
