@@ -1,20 +1,28 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import type { StateMachine } from '../port.ts';
 import { listMemberIds } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
 import { type LeaderClusterView, needsSnapshot } from './members-view.ts';
 import { describeInability, hasAbility, type NodeProblem } from './node-problems.ts';
+import type { MemberStatusReport } from './member-reports.ts';
 
 export interface NodeProblemTrackerOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly machine: Pick<StateMachine, 'encoder'>;
-  readonly disk: () => Pick<DiskHealthMonitor, 'listProblems' | 'getReport' | 'isTrusted' | 'refusesWrites'>;
+  readonly disk: () => DiskHealth;
   readonly isFenced: () => boolean;
   readonly isCorrupt: () => boolean;
   readonly isInstalling: () => boolean;
   readonly keyProofs: Readonly<Record<'hasProvenKeys' | 'hasEverProvenKeys', (node: NodeId) => boolean>>;
+}
+
+/** What `DiskHealthMonitor` knows of this node's disk and of its peers'. */
+interface DiskHealth {
+  readonly listProblems: () => NodeProblem[];
+  readonly getReport: (node: NodeId) => MemberStatusReport | undefined;
+  readonly isTrusted: (node: NodeId) => boolean;
+  readonly refusesWrites: boolean;
 }
 
 /** Computes this node's problems, reads its peers' from their status reports, and chooses the leader's successor. */

@@ -3,7 +3,6 @@ import type { EntryApplier } from './apply-feed.ts';
 import { LogSizeIndex } from '../log/log-sizes.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
-import type { NodeOptions } from '../node-options.ts';
 import type { Entry, SnapshotMeta } from '../raft/types.ts';
 
 /** Number of applied entries that triggers a Raft log compaction. etcd and hashicorp/raft use similar values. */
@@ -51,7 +50,11 @@ export interface LogSpaceLimits {
 
 const unlimitedSpace: LogSpaceLimits = { retainedBytes: Number.POSITIVE_INFINITY, bytesMax: Number.POSITIVE_INFINITY };
 
-export interface LogCompactorOptions extends Pick<NodeOptions, 'logSizes' | 'planLogSpace'> {
+export interface LogCompactorOptions {
+  /** See `NodeOptions.logSizes`. */
+  readonly logSizes?: LogSizeIndex;
+  /** See `NodeOptions.planLogSpace`. */
+  readonly planLogSpace?: (usage: LogSpaceUsage) => LogSpaceLimits;
   readonly store: LogStore;
   readonly feed: EntryApplier;
   readonly memberships: MembershipHistory;
