@@ -13,7 +13,8 @@ import {
 import type { Json } from '@lockstep/contract/json';
 import { isEmptyValue } from '@lockstep/contract/unsupported-field';
 import { chargeWorkBudget } from '@lockstep/contract/work-budget';
-import type { RuleConstraints, AclRequestInput } from './constraints.ts';
+import type { RuleConstraints } from './rule-constraints.ts';
+import type { AclRequestInput } from './acl-request.ts';
 import { matchesParameterValue, isScalar } from './match-value.ts';
 
 const activity = "checking the policy's parameter constraints";

@@ -4,36 +4,8 @@ import type { Json } from '@lockstep/contract/json';
 import type { Fields } from '@lockstep/contract/fields';
 import { findViolationInNormalizedParameters, parseNestedObjects } from './canonical-parameters.ts';
 import { matchesAnyPair, matchesParameterValue } from './match-value.ts';
-
-/** Maps lower-case parameter names to values. An empty list matches any value, and the name `*` any parameter. */
-export type ParameterValues = ReadonlyMap<string, readonly Json[]>;
-
-/** Conditions that a rule places on a request in addition to the capability. */
-export interface RuleConstraints {
-  readonly allowed: ParameterValues;
-  readonly denied: ParameterValues;
-  readonly required: readonly string[];
-  /** Minimum response-wrapping TTL; 0 means no limit. Setting a minimum or a maximum makes wrapping mandatory. */
-  readonly minWrappingSeconds: number;
-  readonly maxWrappingSeconds: number;
-  /** Glob patterns of the event types that `subscribe` allows. An empty list allows none. */
-  readonly eventTypes: readonly string[];
-}
-
-/** The parts of a request that rule constraints are checked against. */
-export interface AclRequestInput {
-  readonly parameters: { readonly [name: string]: unknown };
-  /**
-   * The route's field definitions. If they are absent, as in an offline policy test, values are not normalized before
-   * comparison.
-   */
-  readonly fields?: Fields;
-  readonly pathParameters?: { readonly [name: string]: string };
-  /** True if the request stands for any parameters, and so violates every constraint on them. */
-  readonly hasUnknownParameters?: boolean;
-  /** Requested wrapping TTL, or undefined if the response is not wrapped. */
-  readonly wrapSeconds: number | undefined;
-}
+import type { AclRequestInput } from './acl-request.ts';
+import type { RuleConstraints, ParameterValues } from './rule-constraints.ts';
 
 /** Describes the first constraint that a request violates. Returns undefined if it violates none. */
 export function findConstraintViolation(

@@ -1,7 +1,8 @@
 import type { Capability } from '@lockstep/contract/engine';
 import { type Acl, buildAcl, expandTemplateRule } from './acl.ts';
 import { type CompiledPolicy, compilePolicy } from './compile.ts';
-import { findConstraintViolation, type AclRequestInput } from './constraints.ts';
+import { findConstraintViolation } from './constraints.ts';
+import type { AclRequestInput } from './acl-request.ts';
 import type { TemplateIdentity } from '@lockstep/contract/identity-template';
 import { matchesPath, parsePathPattern, type Rule } from './rule.ts';
 import { capabilityNames } from './rule-body.ts';

@@ -1,7 +1,8 @@
 import type { Capability } from '@lockstep/contract/engine';
 import type { VersionedMount } from '@lockstep/contract/cluster-view';
 import type { Acl } from './acl.ts';
-import { type AclRequestInput, findConstraintViolation } from './constraints.ts';
+import { findConstraintViolation } from './constraints.ts';
+import type { AclRequestInput } from './acl-request.ts';
 import type { Rule } from './rule.ts';
 
 /** A request's path as policies see it. The path of a list ends in a slash. */

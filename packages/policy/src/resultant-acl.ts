@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Acl } from './acl.ts';
-import type { ParameterValues } from './constraints.ts';
+import type { ParameterValues } from './rule-constraints.ts';
 import type { Rule } from './rule.ts';
 import { capabilityNames } from './rule-body.ts';
 

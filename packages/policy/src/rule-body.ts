@@ -1,7 +1,8 @@
 import { parseDuration } from '@lockstep/contract/duration';
 import type { Capability } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type RuleConstraints, mergeParameterValues, type ParameterValues } from './constraints.ts';
+import { mergeParameterValues } from './constraints.ts';
+import type { RuleConstraints, ParameterValues } from './rule-constraints.ts';
 import { hclToJson, requireHclList, requireHclString } from './hcl-values.ts';
 import { type HclBlock, type HclEntry, quoteTruncated, createPolicySyntaxError, type HclValue } from './hcl.ts';
 import { denyPermissions, type Permissions } from './rule.ts';

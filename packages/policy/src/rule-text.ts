@@ -1,5 +1,5 @@
 import type { Capability } from '@lockstep/contract/engine';
-import type { RuleConstraints, ParameterValues } from './constraints.ts';
+import type { RuleConstraints, ParameterValues } from './rule-constraints.ts';
 
 /** Formats a path rule as indented HCL. */
 export function formatRuleAsHcl(

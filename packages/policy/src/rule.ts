@@ -1,6 +1,7 @@
 import type { Capability } from '@lockstep/contract/engine';
 import { chargeWorkBudget } from '@lockstep/contract/work-budget';
-import { type RuleConstraints, mergeConstraints } from './constraints.ts';
+import { mergeConstraints } from './constraints.ts';
+import type { RuleConstraints } from './rule-constraints.ts';
 
 /** The capabilities and constraints of a rule, without its path. */
 export interface Permissions {
