@@ -3,12 +3,17 @@
 // a `deny` takes effect, because its author can mean nothing else.
 import type { ClusterView, VersionedMount } from '@lockstep/contract/cluster-view';
 import { unprefixedRuleWarningPrefix } from '@lockstep/contract/policy-name';
-import type { Acl } from './acl.ts';
 import type { CompiledPolicy } from './compile.ts';
 import { quoteTruncated } from './hcl.ts';
 import { rulesPerWarningMax } from './limits.ts';
 import { canPatternsOverlap, getTemplateBound } from './pattern-overlap.ts';
 import { comparePatterns, type PathPattern, parsePathPattern, type Rule } from './rule.ts';
+
+/** The members of `Acl` that find rules. */
+interface RuleLookup {
+  readonly findEffectiveRule: (path: string) => Rule | undefined;
+  readonly findRulesOfEquivalentPath: (path: string, requestedPath: string) => readonly Rule[];
+}
 
 /**
  * Implements `Acl.findUnprefixedDenial` for the policies of one namespace. The rule has the priority that it would have
@@ -17,7 +22,7 @@ import { comparePatterns, type PathPattern, parsePathPattern, type Rule } from '
  * @param path - The request's path, such as `kv/data/admin`.
  */
 export function findUnprefixedDenial(
-  acl: Acl,
+  acl: RuleLookup,
   path: string,
   { mountPath, patterns }: VersionedMount,
 ): Rule | undefined {
