@@ -14,6 +14,7 @@ import type { Endpoint } from './endpoints/endpoint.ts';
 import { probeIntervalMsMin, silenceMsMax } from './endpoints/limits.ts';
 import type { EpochTracker } from './epoch-tracker.ts';
 import { requestDeadlineMsDefault, requestBackoffMsInitial, requestBackoffMsMax } from './limits.ts';
+import type { ProgressListener } from './http-exchange.ts';
 
 /**
  * Default deadline of a request with `mayQueue`. It is below the 60 seconds after which many load balancers end a
@@ -67,9 +68,6 @@ export interface RequestAttemptParams {
   /** If this is set, the transport asks the node for heartbeats. */
   readonly onProgress?: ProgressListener | undefined;
 }
-
-/** Called when the connection is ready or a part of the response has arrived, and for each heartbeat of the node. */
-export type ProgressListener = (kind: 'transfer' | 'heartbeat') => void;
 
 export type RequestAttemptSender<Data> = (attemptContext: RequestAttemptParams) => Promise<RequestAttemptResult<Data>>;
 

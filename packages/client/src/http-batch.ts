@@ -1,6 +1,5 @@
 // The client's side of `POST /v1/sys/batch`.
 import type { IncomingMessage } from 'node:http';
-import type { ProgressListener } from './attempts.ts';
 import { CallCombiner, type OutgoingBatch } from './call-combiner.ts';
 import {
   formatTimeout,
@@ -8,6 +7,7 @@ import {
   type HttpRequestResult,
   readResponseBody,
   type StreamedHttpRequest,
+  type ProgressListener,
 } from './http-exchange.ts';
 import { batchItemBytesMax, responseBytesMax } from './limits.ts';
 

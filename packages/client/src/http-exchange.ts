@@ -10,7 +10,6 @@ import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 import type { Address } from './addresses.ts';
-import type { ProgressListener } from './attempts.ts';
 import { responseBytesMax, socketsPerNodeMax } from './limits.ts';
 import { acceptPinnedKey } from './pinned-key.ts';
 import { type SelectProxy, useProxy } from './proxy-tunnel.ts';
@@ -20,6 +19,9 @@ export interface HttpNodeConnectionPool {
   readonly agent: PlainAgent;
   readonly gatewayHeaders?: HttpHeaders | undefined;
 }
+
+/** Called when the connection is ready or a part of the response has arrived, and for each heartbeat of the node. */
+export type ProgressListener = (kind: 'transfer' | 'heartbeat') => void;
 
 export type HttpHeaders = { readonly [name: string]: string };
 
