@@ -1,9 +1,9 @@
 import { createLoggedHealth, type ItemHealth } from '@lockstep/agent/workload/item-health';
 import type { AgentContext } from '@lockstep/agent/workload/context';
-import { type SourceValue, type ValueSource, WorkloadCredentials } from '@lockstep/agent/workload/credentials';
+import { WorkloadCredentials } from '@lockstep/agent/workload/credentials';
+import type { SourceValue, ValueSource } from '@lockstep/agent/workload/source-value';
 import { deliveryDelayMs } from '@lockstep/agent/workload/workload';
-import type { PinnedSecret, WorkloadOptions, WorkloadStatus } from '@lockstep/agent/workload/options';
-import type { StartedWorkload } from '@lockstep/agent/workload/workload';
+import type { PinnedSecret, WorkloadOptions, WorkloadStatus, StartedWorkload } from '@lockstep/agent/workload/options';
 import { formatRetainedVersion } from '@lockstep/service/retained-version';
 import { requireStringField } from '@lockstep/test/support/require-string-field';
 import { commonSecret, databaseRole } from './enroll-hosts.ts';

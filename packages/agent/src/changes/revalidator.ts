@@ -5,17 +5,11 @@ import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { type Revalidation, revalidatedItemsMax } from '@lockstep/reports/revalidation';
 import { refreshIntervalsPerTokenCheck } from '../workload/limits.ts';
-import type { Requester } from '../workload/options.ts';
+import type { Requester, Holder } from '../workload/options.ts';
 import type { PollSchedule } from './poll-schedule.ts';
 
 /** Time for which workloads poll by themselves after the cluster has refused `sys/revalidate`. */
 const refusedRevalidationDelayMs = 15 * 60_000;
-
-/** A session whose token holds items. */
-export interface Holder {
-  /** Returns the latest token without logging in, or undefined if there is none or it has a use limit. */
-  readonly getUnlimitedToken?: () => string | undefined;
-}
 
 export type HeldItem =
   /** A session that holds only tokens revalidates less often, unless one of them is a service's. */

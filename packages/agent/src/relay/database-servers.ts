@@ -12,7 +12,7 @@ import { FailoverHostList } from '@lockstep/database-connection/host-list';
 import { parseTlsMode, type TlsMode } from '@lockstep/database-connection/tls-mode';
 import { mayCarryPassword } from '@lockstep/net/password-rule';
 import { SecureContextCache } from '@lockstep/net/tls-options';
-import { DatabaseRefusal } from './protocol.ts';
+import { DatabaseRefusal } from './database-refusal.ts';
 
 /** Idle time before TCP probes the database. A client's own probes reach only the relay. */
 const keepAliveDelayMs = 60_000;

@@ -17,7 +17,8 @@ import type { RelayContext } from './context.ts';
 import { loginTimeoutMs } from './limits.ts';
 import { createMysqlProtocol } from './mysql/mysql-protocol.ts';
 import { createPostgresqlProtocol } from './postgresql/postgresql-protocol.ts';
-import { type AuthenticatedClient, DatabaseRefusal, type Protocol } from './protocol.ts';
+import type { AuthenticatedClient, Protocol } from './protocol.ts';
+import { DatabaseRefusal } from './database-refusal.ts';
 import type { RelayCounters, RelayStatus } from './status.ts';
 
 /** Time after an account's creation for which a refused login is repeated, because a replica may still lack it. */

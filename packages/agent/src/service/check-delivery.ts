@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeError } from '../workload/item-health.ts';
-import type { HealthSpec, WorkloadOptions } from '../workload/options.ts';
+import type { HealthSpec, WorkloadOptions, StartedWorkload } from '../workload/options.ts';
 import { runReloadCommand } from '../workload/reload-command.ts';
-import type { StartedWorkload } from '../workload/workload.ts';
 import { healthIntervalMs, trialDeliveryTimeoutMs } from './limits.ts';
 
 /** Interval between the tests whether that delivery has finished. */

@@ -20,28 +20,12 @@ import { SavedSession } from './saved-session.ts';
 import { computeDigest } from './state-file.ts';
 import type { RunStep } from './step-queue.ts';
 import { listCredentials, type RetiredCredential, type WorkloadState } from './workload-state.ts';
+import { type SourceValue, type ValueSource, getSourceKey } from './source-value.ts';
 
 /** Characters of a token's digest that the status shows as its version. */
 const tokenVersionLength = 8;
 /** Default time that a workload has to stop using replaced credentials, after its reload command has succeeded. */
 const revocationDelayMsDefault = 300_000;
-
-/** The current content of a source. */
-export interface SourceValue {
-  readonly fields: JsonObject;
-  /** In milliseconds since the Unix epoch. */
-  readonly expiresMs: number | undefined;
-  /** Identifies the value without revealing it: a KV version, a lease's ID, a serial number or a token's digest. */
-  readonly version?: string | undefined;
-  /** The write time of a KV version. */
-  readonly writtenMs?: number | undefined;
-}
-
-export type ValueSource = FileSource | { readonly kind: 'token' };
-
-/** Returns a text that is equal for equal sources. */
-export const getSourceKey = (source: ValueSource): string =>
-  source.kind === 'svid' || source.kind === 'token' ? source.kind : JSON.stringify(source);
 
 export interface CredentialsHooks {
   /** Returns the health of an item, by its name or its source's key. */

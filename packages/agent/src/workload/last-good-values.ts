@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { renderFile } from '../files/render-file.ts';
-import { getSourceKey, type SourceValue, type ValueSource } from './credentials.ts';
+import { getSourceKey, type SourceValue, type ValueSource } from './source-value.ts';
 import { describeError, type ItemHealth } from './item-health.ts';
 import { renderedBytesMax } from './limits.ts';
 import type { RunStep } from './step-queue.ts';

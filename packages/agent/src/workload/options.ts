@@ -1,5 +1,4 @@
 // The settings and the status of one workload. `startWorkload` in workload.ts takes them.
-import type { Holder } from '../changes/revalidator.ts';
 import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
 import type { Client, JsonObject } from '@lockstep/client/client';
 import type { DirectoryAccess } from '../directory/workload-directory.ts';
@@ -92,6 +91,12 @@ export type WorkloadLogin =
   /** The host mints the SVIDs, and the workload logs in with one. Without `spiffe`, the host reads its secrets. */
   | { readonly kind: 'host'; readonly host: HostSession };
 
+/** A session whose token holds items. */
+export interface Holder {
+  /** Returns the latest token without logging in, or undefined if there is none or it has a use limit. */
+  readonly getUnlimitedToken?: () => string | undefined;
+}
+
 export type HostSession = Pick<AuthenticatedClient, 'request' | 'getToken' | 'getTokenSignal'> &
   Holder & {
     /** Returns when the latest token expires, or was found to be revoked, in milliseconds since the Unix epoch. */
@@ -129,6 +134,25 @@ export interface Workload {
    */
   readonly stop: (options: { readonly revoke: boolean }) => Promise<void>;
 }
+
+export interface StartedWorkload extends Workload {
+  /** The workload's own session, if it has one. It is never the host's. */
+  readonly session: HostSession | undefined;
+  /** Replaces the values of `WorkloadOptions.pinned` together. Their paths must stay the same. */
+  readonly pin: (secrets: readonly PinnedSecret[]) => void;
+  /** Reports whether the program has received the pinned values. */
+  readonly getOutcome: () => DeliveryOutcome;
+  /**
+   * Returns the KV versions that the program has last received. For any other secret, it returns the version in the
+   * files.
+   */
+  readonly listRetained: () => readonly string[];
+  /** Returns the latest monotonic time at which the reload command was running, or `-Infinity`. */
+  readonly getLastReloadMs: () => number;
+}
+
+export type DeliveryOutcome =
+  { readonly kind: 'pending' | 'reloaded' } | { readonly kind: 'failed'; readonly error: string };
 
 export interface WorkloadStatus {
   readonly name: string;

@@ -1,6 +1,6 @@
 import { builtInNames, type FileFormat } from '@lockstep/service/delivery/file-spec';
 import { renderFile } from '../files/render-file.ts';
-import type { SourceValue, ValueSource } from './credentials.ts';
+import type { SourceValue, ValueSource } from './source-value.ts';
 import type { ItemHealth } from './item-health.ts';
 import { filesBytesMax, renderedBytesMax } from './limits.ts';
 import type { WorkloadOptions } from './options.ts';

@@ -8,7 +8,8 @@ import { prepareWorkloadDirectory, removeWorkloadDirectory } from '../directory/
 import { builtInNames } from '@lockstep/service/delivery/file-spec';
 import { openWorkloadSocket, type WorkloadSocket } from '../socket/workload-socket.ts';
 import type { AgentContext } from './context.ts';
-import { getSourceKey, type ValueSource, WorkloadCredentials } from './credentials.ts';
+import { WorkloadCredentials } from './credentials.ts';
+import { getSourceKey, type ValueSource } from './source-value.ts';
 import { DeliveredFiles, markOutdated } from './delivered-files.ts';
 import { createLoggedHealth, type ItemHealth } from './item-health.ts';
 import { LastGoodValues } from './last-good-values.ts';
@@ -18,9 +19,10 @@ import type {
   ItemStatus,
   PinnedSecret,
   SpiffeSpec,
-  Workload,
   WorkloadOptions,
   WorkloadStatus,
+  StartedWorkload,
+  DeliveryOutcome,
 } from './options.ts';
 import { runReloadCommand } from './reload-command.ts';
 import { StateFile } from './state-file.ts';
@@ -53,24 +55,6 @@ const firstReloadWaitMsMax = 10_000;
 export function startWorkload(context: AgentContext, options: WorkloadOptions): StartedWorkload {
   return new RunningWorkload(context, options);
 }
-
-export interface StartedWorkload extends Workload {
-  /** The workload's own session, if it has one. It is never the host's. */
-  readonly session: HostSession | undefined;
-  /** Replaces the values of `WorkloadOptions.pinned` together. Their paths must stay the same. */
-  readonly pin: (secrets: readonly PinnedSecret[]) => void;
-  /** Reports whether the program has received the pinned values. */
-  readonly getOutcome: () => DeliveryOutcome;
-  /**
-   * Returns the KV versions that the program has last received. For any other secret, it returns the version in the
-   * files.
-   */
-  readonly listRetained: () => readonly string[];
-  /** Returns the latest monotonic time at which the reload command was running, or `-Infinity`. */
-  readonly getLastReloadMs: () => number;
-}
-
-type DeliveryOutcome = { readonly kind: 'pending' | 'reloaded' } | { readonly kind: 'failed'; readonly error: string };
 
 /** The files in the directory, and the credentials that they replace. */
 interface Delivery extends FileSet {

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { FieldReader } from '../field-reader.ts';
 import { loginMessageBytesMax } from '../limits.ts';
-import { DatabaseRefusal } from '../protocol.ts';
+import { DatabaseRefusal } from '../database-refusal.ts';
 import { ProtocolError, readBytes } from '../socket-reads.ts';
 
 /** The first byte of a server's packet. */

@@ -1,6 +1,6 @@
 // The ErrorResponse message (PostgreSQL manual, "Error and Notice Message Fields" and "PostgreSQL Error Codes").
 import { FieldReader, terminate } from '../field-reader.ts';
-import { DatabaseRefusal } from '../protocol.ts';
+import { DatabaseRefusal } from '../database-refusal.ts';
 import { backend, encodeMessage } from './messages.ts';
 
 export const sqlStates = {
