@@ -9,7 +9,7 @@ import { LightWorkload } from './light-workload.ts';
 import { type FleetHost, HostRecord } from './service-record.ts';
 
 /** What the light hosts of a process share. */
-export interface LightMachine extends Omit<Machine, 'startWorkload'> {
+export interface LightMachine extends Machine {
   /** Each request waits for `until`. The subscriptions continue. */
   readonly hold: { until: Promise<void> | undefined };
 }
@@ -27,14 +27,16 @@ export function startLightHost(
   shared: LightMachine,
 ): FleetHost {
   const record = new HostRecord(login.services);
-  const machine: Machine = {
-    ...shared,
-    startWorkload: (context, options) => new LightWorkload(context, options, record.getService(options.name)),
-  };
   const config = buildAgentConfig(folder, login);
   const { refreshIntervalMs } = config;
   const environment = { connection, now: Date.now, log: record.log, hostName: login.name };
-  const context = openAgentContext({ ...environment, refreshIntervalMs, machine });
+  const context = openAgentContext({
+    ...environment,
+    refreshIntervalMs,
+    machine: shared,
+    startServiceWorkload: (agentContext, options) =>
+      new LightWorkload(agentContext, options, record.getService(options.name)),
+  });
   const request: typeof context.client.request = async (...parts) => {
     await shared.hold.until;
     return await context.client.request(...parts);

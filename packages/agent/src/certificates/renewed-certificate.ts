@@ -1,3 +1,4 @@
+import type { X509Certificate } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
 import { CertificateRenewer, type HeldCertificate, type Identity } from '@lockstep/client/rotation/certificate-renewer';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
@@ -5,7 +6,6 @@ import type { IssuedChain } from '@lockstep/client/rotation/trust-bundle';
 import { Secret } from '@lockstep/contract/secret';
 import type { WatchChanges } from '../sources/source.ts';
 import type { ItemHealth } from '../workload/item-health.ts';
-import type { Machine } from '../workload/machine.ts';
 import type { RunStep } from '../workload/step-queue.ts';
 import type { RenewalSchedule } from './renewal-schedule.ts';
 import { type BundleLocation, type MountBundle, parseRoots, type TrustBundles } from './trust-bundles.ts';
@@ -36,7 +36,7 @@ export interface RenewedCertificateOptions {
   readonly saved: SavedCertificate | undefined;
   readonly health: ItemHealth;
   readonly runStep: RunStep;
-  readonly parseChain: Machine['parseChain'];
+  readonly parseChain: (pem: string) => readonly X509Certificate[];
   readonly now: () => number;
   readonly onChange: () => void;
 }

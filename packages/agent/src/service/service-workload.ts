@@ -15,6 +15,7 @@ import type { HealthMonitor } from './health-monitor.ts';
 import { type HeldSecret, type Revision, updateSecrets } from './held-secrets.ts';
 import type { HostRollout } from './host-rollout.ts';
 import { type Definition, parseDelivery } from './read-definition.ts';
+import { startWorkload } from '../workload/workload.ts';
 
 export interface ServiceOptions
   extends ServiceSpec,
@@ -218,7 +219,8 @@ export class ServiceWorkload {
   }
 
   #start(state: ServiceState, content: Content, start: StartOptions): void {
-    const workload = this.#context.machine.startWorkload(this.#context, {
+    const { startServiceWorkload = startWorkload } = this.#context;
+    const workload = startServiceWorkload(this.#context, {
       ...this.#options,
       ...content,
       ...start,

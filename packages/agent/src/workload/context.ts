@@ -17,6 +17,7 @@ import { batchDelayMs, connectBackoffMsMax } from './limits.ts';
 import { localMachine, type Machine } from './machine.ts';
 import { StepQueue } from './step-queue.ts';
 import { openSavedEpochs, openSavedMembers } from './saved-cluster.ts';
+import type { StartedWorkload, WorkloadOptions } from './options.ts';
 
 /**
  * Maximum active requests of all workloads, besides one for each.
@@ -49,6 +50,8 @@ export interface AgentContextOptions {
   readonly enrollment?: string | undefined;
   /** Defaults to `localMachine`. */
   readonly machine?: Machine;
+  /** Starts the workload of a service. Defaults to `startWorkload`. The fleet benchmark replaces it, like `machine`. */
+  readonly startServiceWorkload?: (context: AgentContext, options: WorkloadOptions) => StartedWorkload;
 }
 
 /**

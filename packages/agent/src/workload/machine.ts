@@ -2,15 +2,12 @@ import type { X509Certificate } from 'node:crypto';
 import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import { generateSvidKey, type SvidKey } from '../certificates/svid-minter.ts';
 import { StateFile } from './state-file.ts';
-import { startWorkload } from './workload.ts';
 
 /**
  * The agent's work on its own machine, which the cluster does not see. The fleet benchmark replaces it, so that one
  * process can send the requests of many hosts.
  */
 export interface Machine {
-  /** Starts the workload of a service. */
-  readonly startWorkload: typeof startWorkload;
   /** Opens the state of the host's login, or of a service's definition. */
   readonly openStateFile: <State>(directory: string) => StateStore<State>;
   readonly generateSvidKey: () => SvidKey;
@@ -21,7 +18,6 @@ export interface Machine {
 export type StateStore<State> = Pick<StateFile<State>, 'read' | 'write' | 'remove'>;
 
 export const localMachine: Machine = {
-  startWorkload,
   openStateFile: (directory) => new StateFile(directory),
   generateSvidKey,
   parseChain: (pem) => parseUntrustedCertificates(pem, 'certificate'),
