@@ -26,20 +26,7 @@ import {
 } from './request-failure.ts';
 import type { ClientSettings } from './settings.ts';
 import { describeTokenSource, restrictTokenToAddress } from './token-source.ts';
-
-/** A successful API response. */
-export interface NodeResponse {
-  readonly status: number;
-  /** The complete body, if it is JSON. */
-  readonly body: JsonObject | undefined;
-  /** The body's `data` field, or the body itself if it has no Vault envelope. */
-  readonly data: JsonObject | undefined;
-  readonly auth: JsonObject | undefined;
-  /** The wrapping token and its metadata, if the response is wrapped. */
-  readonly wrapInfo: JsonObject | undefined;
-  readonly warnings: readonly string[];
-  readonly raw: string | undefined;
-}
+import type { NodeResponse } from './node-response.ts';
 
 interface UploadBody {
   readonly bytes: number;

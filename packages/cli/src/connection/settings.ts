@@ -9,6 +9,7 @@ import { selectNodeProxy } from './proxy-variables.ts';
 import type { Terminal } from '../program/terminal.ts';
 import { includesAddresses, isSameAddress, restrictTokenToAddress, type TokenSource } from './token-source.ts';
 import { openTokenStore } from './token-store.ts';
+import type { OutputFormat } from '../program/output.ts';
 
 /** Options that every command accepts. */
 export interface GlobalOptions {
@@ -70,9 +71,6 @@ export interface ClientSettings {
   /** Receives the warnings that no command may drop, such as that the standby region has not confirmed a write. */
   readonly onWarning: (warning: string) => void;
 }
-
-/** What a command prints. For YAML, it prints JSON, which `program.ts` converts. */
-export type OutputFormat = 'table' | 'json';
 
 const addressDefault = 'https://127.0.0.1:8200';
 const timeoutMsDefault = 60_000;

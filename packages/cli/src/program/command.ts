@@ -5,11 +5,11 @@ import { CliCommand, getCommandProperties } from './command-properties.ts';
 import { createLocalError } from './failure.ts';
 import {
   type ClientSettings,
-  type OutputFormat,
   type GlobalOptions,
   resolveOutputFormat,
   resolveClientSettings,
 } from '../connection/settings.ts';
+import type { OutputFormat } from './output.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The API client and output settings available to a command's action. */

@@ -1,6 +1,6 @@
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { expect, test } from 'vitest';
-import type { NodeResponse } from '../connection/api.ts';
+import type { NodeResponse } from '../connection/node-response.ts';
 import { formatPrintable, printKeys } from './output.ts';
 import type { Terminal } from './terminal.ts';
 

@@ -1,14 +1,16 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { parsePendingMfaLogin } from '@lockstep/client/login-mfa';
 import { replaceControlCharacters } from '@lockstep/reports/control-characters';
-import type { NodeResponse } from '../connection/api.ts';
+import type { NodeResponse } from '../connection/node-response.ts';
 import { formatDuration } from '../config/cluster-file/duration.ts';
 import { createLocalError } from './failure.ts';
-import type { OutputFormat } from '../connection/settings.ts';
 import type { Terminal } from './terminal.ts';
 import { formatCell } from './terminal-width.ts';
 
 export { replaceControlCharacters };
+
+/** What a command prints. For YAML, it prints JSON, which `program.ts` converts. */
+export type OutputFormat = 'table' | 'json';
 
 export type TableRow = readonly [string, Json | undefined];
 

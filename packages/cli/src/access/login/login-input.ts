@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import type { NodeResponse } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import type { CommandSession } from '../../program/command.ts';
 import { createLocalError } from '../../program/failure.ts';
 import { parseKeyValues } from '../../program/key-values.ts';

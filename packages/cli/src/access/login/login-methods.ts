@@ -1,7 +1,7 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { signAwsLogin } from '@lockstep/client/aws-login';
 import { trimLineEnds } from '@lockstep/client/text-decoding';
-import type { NodeResponse } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import { getNestedObject } from '../../config/cluster-file/writable-paths.ts';
 import { readEngineTypes } from '../../api/mounts/engine-types.ts';
 import { CliConnectionError, CliError, createLocalError } from '../../program/failure.ts';

@@ -5,7 +5,7 @@ import {
   type PendingMfaLogin,
 } from '@lockstep/client/login-mfa';
 import { shell } from '@lockstep/contract/command-line';
-import type { NodeResponse } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import type { CommandSession } from '../../program/command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../../program/failure.ts';
 

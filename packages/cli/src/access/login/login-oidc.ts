@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { setTimeout as startTimer } from 'node:timers';
 import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
-import type { NodeResponse } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../../program/failure.ts';
 import { type LoginInput, sendLoginRequest, getLoginField } from './login-input.ts';
 

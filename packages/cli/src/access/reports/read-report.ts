@@ -1,6 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { isJsonObject } from '@lockstep/contract/json';
-import type { ApiClient, NodeResponse } from '../../connection/api.ts';
+import type { ApiClient } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import { CliError, remoteErrorExitCode } from '../../program/failure.ts';
 
 /** The server's limit for one page. */

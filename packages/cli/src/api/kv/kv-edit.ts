@@ -11,7 +11,7 @@ import { formatAssignment } from '@lockstep/service/delivery/shell-syntax';
 import { ExpansionError, formatEnvTemplate, parseEditedEnvFile } from '@lockstep/service/env-file';
 import { listChangedFields, mergeEdit } from '@lockstep/service/field-changes';
 import type { Command } from 'commander';
-import type { NodeResponse } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import type { CommandSession, SessionFactory } from '../../program/command.ts';
 import { editText } from './editor.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../../program/failure.ts';

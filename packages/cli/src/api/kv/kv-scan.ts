@@ -1,5 +1,6 @@
 import { getStringArrayField } from '@lockstep/contract/json';
-import { type ApiClient, listIfAny, type NodeResponse } from '../../connection/api.ts';
+import { type ApiClient, listIfAny } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import { CliError, createLocalError } from '../../program/failure.ts';
 import { formatPrintable } from '../../program/output.ts';
 

@@ -8,7 +8,7 @@ import { describeFollowers, patchReferringSecret, type ReferringSecret } from '@
 import { getObjectField } from '@lockstep/contract/json';
 import { getOperatingSystem } from '@lockstep/platform/operating-system';
 import type { Change } from '../../access/reports/impact.ts';
-import type { NodeResponse } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import { addImpactOptions, approveChange, type ImpactOptions } from '../../access/reports/approve-change.ts';
 import { command, type SessionFactory, type CommandSession } from '../../program/command.ts';
 import { createConsentCheck, formatConsentCommand } from '../../workloads/consent/consents.ts';

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { getStringArrayField, isJsonObject } from '@lockstep/contract/json';
-import { type ApiClient, listIfAny, type NodeResponse } from '../../connection/api.ts';
+import { type ApiClient, listIfAny } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import { command, type SessionFactory } from '../../program/command.ts';
 import { CliError, createLocalError } from '../../program/failure.ts';
 import { formatJson, formatPrintable, printResponse, printKeys } from '../../program/output.ts';

@@ -1,6 +1,6 @@
 import type { Change } from '../../access/reports/impact.ts';
 import type { CommandSession } from '../../program/command.ts';
-import type { PlanStep } from '../../config/cluster-file/plan.ts';
+import type { PlanStep } from '../../config/cluster-file/plan-step.ts';
 import { listLosses, type YesOption } from './confirm-loss.ts';
 
 /** Like {@link listLosses}, for the objects that a plan changes. `apply` asks about every deletion anyway. */

@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
-import type { NodeResponse } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import { command, type SessionFactory } from '../../program/command.ts';
 import type { CliCommand } from '../../program/command-properties.ts';
 import { formatTable, formatValue, printResponse, type TableRow } from '../../program/output.ts';

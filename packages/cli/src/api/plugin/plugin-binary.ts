@@ -11,8 +11,7 @@ import { pluginCallTimeoutMs, pluginExecutableBytesMax } from '@lockstep/plugin-
 import { createMemoryStorage } from '@lockstep/plugin-host/memory-storage';
 import { openBackendPlugin } from '@lockstep/plugin-host/open-backend-plugin';
 import { createLocalError } from '../../program/failure.ts';
-import { formatJson, formatPrintable, formatTable } from '../../program/output.ts';
-import type { OutputFormat } from '../../connection/settings.ts';
+import { formatJson, formatPrintable, formatTable, type OutputFormat } from '../../program/output.ts';
 import type { Terminal } from '../../program/terminal.ts';
 
 /** What a binary said about itself. The field names are those of the JSON output. */

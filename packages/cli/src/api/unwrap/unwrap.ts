@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
-import type { NodeResponse, ApiClient } from '../../connection/api.ts';
+import type { ApiClient } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import { command, type SessionFactory } from '../../program/command.ts';
 import { printResponse } from '../../program/output.ts';
 

@@ -1,6 +1,7 @@
 import { shell } from '@lockstep/contract/command-line';
 import { createWarningFinding, type HealthFinding } from '@lockstep/reports/health/finding';
-import type { ApiClient, NodeResponse } from '../../connection/api.ts';
+import type { ApiClient } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import { CliError } from '../../program/failure.ts';
 
 /** Returns the findings for the response at `path`, or a warning if it cannot be read. */

@@ -3,7 +3,8 @@ import { shell, words } from '@lockstep/contract/command-line';
 import { diagnoseOutageBudget, diagnoseRotation, getNextKeyFix } from '@lockstep/reports/health/authorities';
 import { type HealthFinding, createProblemFinding, createWarningFinding } from '@lockstep/reports/health/finding';
 import { getObjectField, isJsonObject } from '@lockstep/contract/json';
-import type { ApiClient, NodeResponse } from '../../connection/api.ts';
+import type { ApiClient } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import { formatValue } from '../../program/output.ts';
 import { readAndDiagnose } from './read-and-diagnose.ts';
 

@@ -2,7 +2,7 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { shell } from '@lockstep/contract/command-line';
 import type { Command } from 'commander';
 import { getObjectArrayField, getObjectField, isJsonObject } from '@lockstep/contract/json';
-import { type NodeResponse } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import { command, type SessionFactory, type CommandSession } from '../../program/command.ts';
 import { createLocalError } from '../../program/failure.ts';
 import { parseWholeNumber } from '../../program/option-values.ts';

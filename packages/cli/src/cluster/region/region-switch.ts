@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { getStringArrayField } from '@lockstep/contract/json';
 import type { Command } from 'commander';
-import type { NodeResponse } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import { command, type CommandSession, type SessionFactory } from '../../program/command.ts';
 import { CliError, remoteErrorExitCode } from '../../program/failure.ts';
 import { formatJson, formatValue } from '../../program/output.ts';

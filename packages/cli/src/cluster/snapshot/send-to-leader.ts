@@ -1,4 +1,5 @@
-import type { ApiClient, NodeResponse } from '../../connection/api.ts';
+import type { ApiClient } from '../../connection/api.ts';
+import type { NodeResponse } from '../../connection/node-response.ts';
 import { CliError, remoteErrorExitCode } from '../../program/failure.ts';
 
 /** Enough attempts for a round-robin load balancer to select each node of a large cluster. */

@@ -8,13 +8,8 @@ import type { ApiClient } from '../../connection/api.ts';
 import { command, connectToRootNamespace, type SessionFactory, type CommandSession } from '../../program/command.ts';
 import { CliError, remoteErrorExitCode, createLocalError } from '../../program/failure.ts';
 import { collectRepeatedOption, parseWholeNumber } from '../../program/option-values.ts';
-import { formatJson, type TableRow, toSortedRows, formatTable } from '../../program/output.ts';
-import {
-  type OutputFormat,
-  type GlobalOptions,
-  resolveOutputFormat,
-  resolveClientSettings,
-} from '../../connection/settings.ts';
+import { formatJson, type TableRow, toSortedRows, formatTable, type OutputFormat } from '../../program/output.ts';
+import { type GlobalOptions, resolveOutputFormat, resolveClientSettings } from '../../connection/settings.ts';
 import {
   type S3BucketOptions,
   openBackupLocation,

@@ -16,11 +16,11 @@ import {
   getFullPath,
   listUncomparedFields,
   type Plan,
-  type PlanStep,
   recordUnchangedResources,
   requireResolvedValues,
   requirePossibleSteps,
 } from './plan.ts';
+import type { PlanStep } from './plan-step.ts';
 import { printPlan } from './print-plan.ts';
 import type { KeptResource } from './prune/plan-pruning.ts';
 import { readClusterFileForApply, readClusterFileForPlan } from './read-file.ts';

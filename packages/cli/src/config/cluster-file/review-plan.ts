@@ -3,7 +3,8 @@ import { type Change, type Impact, readImpact } from '../../access/reports/impac
 import { resolveLimit } from '../../access/reports/report-command.ts';
 import type { CommandSession } from '../../program/command.ts';
 import { resolveRequestPath } from './identity-names.ts';
-import type { Plan, PlanStep } from './plan.ts';
+import type { Plan } from './plan.ts';
+import type { PlanStep } from './plan-step.ts';
 import { findSensitiveFields } from './sensitive.ts';
 import type { ApiClient } from '../../connection/api.ts';
 import { listContainments } from '../../access/contain/requests.ts';

@@ -5,7 +5,8 @@ import type { ApiClient } from '../../connection/api.ts';
 import { readEngineTypes } from '../../api/mounts/engine-types.ts';
 import { formatValue } from '../../program/output.ts';
 import { declaresPluginMount, listPluginMountPaths, listRegisteredPlugins } from './kinds/plugins.ts';
-import { getChildNamespace, getMountPath, type PlanStep } from './plan.ts';
+import { getChildNamespace, getMountPath } from './plan.ts';
+import type { PlanStep } from './plan-step.ts';
 import type { DeclaredResource } from './declared-resource.ts';
 import { getNestedObject, isDeclaredSecret, readRouteSchema, type RouteSchema } from './writable-paths.ts';
 

@@ -4,7 +4,7 @@ import { compilePolicy } from '@lockstep/policy/compile';
 import { getObjectField } from '@lockstep/contract/json';
 import { formatValue } from '../../../program/output.ts';
 import { formatNameReference } from '../identity-names.ts';
-import type { PlanStep } from '../plan.ts';
+import type { PlanStep } from '../plan-step.ts';
 import { type CallerAuthMethod, removesCallerAlias } from './caller-login.ts';
 import { isSameResource, parseNames, type PlannedStateReader, type PolicyFieldsByPath } from './planned-state.ts';
 

@@ -3,7 +3,7 @@ import { getObjectField, isJsonObject } from '@lockstep/contract/json';
 import type { FieldDifference } from '@lockstep/reports/diff-fields';
 import { formatValue } from '../../../program/output.ts';
 import { mfaEnforcementFolder } from '../kinds/mfa.ts';
-import type { PlanStep } from '../plan.ts';
+import type { PlanStep } from '../plan-step.ts';
 import { getWrittenFields, isSameResource } from './planned-state.ts';
 
 /** An auth method through which the caller logs in, with the resources that affect that login. */

@@ -4,7 +4,7 @@ import type { ApiClient } from '../../../connection/api.ts';
 import { CliError } from '../../../program/failure.ts';
 import { parseNamespacePath } from '../../../connection/namespace-path.ts';
 import { formatValue } from '../../../program/output.ts';
-import type { PlanStep } from '../plan.ts';
+import type { PlanStep } from '../plan-step.ts';
 import { type CallerApplyingPlan, predictAclAfterApply } from './caller-acl.ts';
 import { findLoginLockoutReason, listCallerAuthMethods } from './caller-login.ts';
 import { createPlannedStateReader, parseNames, readPolicyFields } from './planned-state.ts';

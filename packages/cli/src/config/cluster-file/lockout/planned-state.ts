@@ -3,7 +3,7 @@ import type { ApiClient } from '../../../connection/api.ts';
 import { CliError } from '../../../program/failure.ts';
 import { formatValue } from '../../../program/output.ts';
 import { readIfExists } from '../kinds/resource-handler.ts';
-import type { PlanStep } from '../plan.ts';
+import type { PlanStep } from '../plan-step.ts';
 import { getNestedObject, readRouteSchema } from '../writable-paths.ts';
 
 /**

@@ -2,7 +2,7 @@ import { formatLines } from '../../../access/reports/report-text.ts';
 import type { CommandSession } from '../../../program/command.ts';
 import { CliError } from '../../../program/failure.ts';
 import { checkService, mapServices } from '../../../workloads/service/requests.ts';
-import type { PlanStep } from '../plan.ts';
+import type { PlanStep } from '../plan-step.ts';
 import { isServiceStep } from './review-services.ts';
 
 const warningsMax = 10;

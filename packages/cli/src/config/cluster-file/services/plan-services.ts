@@ -9,7 +9,8 @@ import type { ApiClient } from '../../../connection/api.ts';
 import { CliError } from '../../../program/failure.ts';
 import { checkService, mapServices } from '../../../workloads/service/requests.ts';
 import { serviceHandler } from '../kinds/services.ts';
-import type { Plan, PlanStep } from '../plan.ts';
+import type { Plan } from '../plan.ts';
+import type { PlanStep } from '../plan-step.ts';
 import { withSourceLocation } from '../source-location.ts';
 import { type DeclaredService, listNamedPkiRoles } from './declared-service.ts';
 

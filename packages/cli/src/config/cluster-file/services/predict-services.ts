@@ -18,7 +18,8 @@ import { formatValue } from '../../../program/output.ts';
 import { readIfExists } from '../kinds/resource-handler.ts';
 import { listNonBuiltInMounts } from '../list-resources.ts';
 import { applyStepsTo, parseNames } from '../lockout/planned-state.ts';
-import { getMountPath, type PlanStep } from '../plan.ts';
+import { getMountPath } from '../plan.ts';
+import type { PlanStep } from '../plan-step.ts';
 import { getNestedObject } from '../writable-paths.ts';
 import { listNamedPkiRoles } from './declared-service.ts';
 

@@ -1,7 +1,7 @@
 import type { Json } from '@lockstep/client/client';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { formatPlanValue } from '../change-text.ts';
-import type { PlanStep } from '../plan.ts';
+import type { PlanStep } from '../plan-step.ts';
 import { listHostGroupPaths } from './derived-paths.ts';
 
 /** Formats the objects that a service's step derives. It omits the fields of a role that are false or empty. */
