@@ -61,7 +61,8 @@ export const commandGroups: readonly CommandGroup[] = [
   {
     names: ['agent'],
     section: 'deliver',
-    load: async (context) => (await import('./workloads/agent/agent.ts')).buildAgentCommand(context),
+    load: async ({ terminal, exitWith }) =>
+      (await import('./workloads/agent/agent.ts')).buildAgentCommand(terminal, exitWith),
   },
   {
     names: ['host'],

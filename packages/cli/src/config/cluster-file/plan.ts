@@ -23,7 +23,7 @@ import { type KeptResource, planPruning, type PruneOptions } from './prune/plan-
 import { addDefaultPolicy, requireReplaceableMount } from './prune/undeclared.ts';
 import { isDeclaredService } from './services/declared-service.ts';
 import { requireUnderivedResources } from './services/derived-paths.ts';
-import { planServices } from './services/plan-services.ts';
+import { planServices, type ServiceWarning } from './services/plan-services.ts';
 import { withSourceLocation } from './source-location.ts';
 import { getNestedObject, readRouteSchema } from './writable-paths.ts';
 import {
@@ -41,8 +41,7 @@ export interface Plan {
   /** The changes in their order, with deletions last. */
   readonly steps: readonly PlanStep[];
   readonly kept: readonly KeptResource[];
-  /** Drift of services that `apply` cannot correct, such as an owner that has lost a need. */
-  readonly warnings: readonly { readonly namespace: string; readonly path: string; readonly message: string }[];
+  readonly warnings: readonly ServiceWarning[];
   /** For each existing resource that can have write-only fields, whether or not it has a step. */
   readonly writeOnly: readonly WriteOnlyPlan[];
 }

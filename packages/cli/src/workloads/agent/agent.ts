@@ -16,7 +16,6 @@ import { shuffleAddresses } from '@lockstep/client/addresses';
 import { RequestError } from '@lockstep/client/request-error';
 import type { Command } from 'commander';
 import { command } from '../../program/command.ts';
-import type { CommandContext } from '../../command-groups.ts';
 import { CliError, createLocalError, localErrorExitCode, remoteErrorExitCode } from '../../program/failure.ts';
 import { collectRepeatedOption } from '../../program/option-values.ts';
 import { formatJson, replaceControlCharacters } from '../../program/output.ts';
@@ -39,7 +38,7 @@ interface AgentOptions extends GlobalOptions {
 }
 
 /** Builds the `lockstep agent` command. */
-export function buildAgentCommand({ terminal, exitWith }: CommandContext): Command {
+export function buildAgentCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   const status = command(
     'status',
     'show each file, its version and the last error; exit with 2 unless the workloads are ready',

@@ -9,7 +9,6 @@ import type { ApiClient } from '../../../connection/api.ts';
 import { CliError } from '../../../program/failure.ts';
 import { checkService, mapServices } from '../../../workloads/service/requests.ts';
 import { serviceHandler } from '../kinds/services.ts';
-import type { Plan } from '../plan.ts';
 import type { PlanStep } from '../plan-step.ts';
 import { withSourceLocation } from '../source-location.ts';
 import { type DeclaredService, listNamedPkiRoles } from './declared-service.ts';
@@ -22,11 +21,18 @@ export interface ServicePlanContext {
 
 type Finding = Pick<ServiceCheckStep, 'kind' | 'message'>;
 
+/** Drift of a service that `apply` cannot correct, such as an owner that has lost a need. */
+export interface ServiceWarning {
+  readonly namespace: string;
+  readonly path: string;
+  readonly message: string;
+}
+
 export async function planServices(
   api: ApiClient,
   services: readonly DeclaredService[],
   { earlierSteps, isNewNamespace }: ServicePlanContext,
-): Promise<Pick<Plan, 'steps' | 'warnings'>> {
+): Promise<{ readonly steps: readonly PlanStep[]; readonly warnings: readonly ServiceWarning[] }> {
   const changedPaths = new Set(earlierSteps.map(({ path }) => path));
   const states = await mapServices(services, async (declared) => {
     const current = isNewNamespace
@@ -36,7 +42,7 @@ export async function planServices(
     return { declared, current, findings };
   });
   const steps: PlanStep[] = [];
-  const warnings: Plan['warnings'][number][] = [];
+  const warnings: ServiceWarning[] = [];
   // Every service of a host group reports a missing or outdated object of the group, and the first write repairs it.
   const reported = new Set<string>();
   for (const { declared, current, findings } of states) {
