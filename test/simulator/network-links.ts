@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { InFlightFrame } from '@lockstep/core/peers/memory-peers.fixture';
 import type { EventScheduler } from './event-scheduler.ts';
 import type { SeededRandom } from './random.ts';
-import { getRegionDelayMs } from './regions.ts';
+import { getRegionDelayMs } from './region-layout.ts';
 import type { FaultAndLoadConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
 import type { NetworkFrameKind } from './instrumentation.ts';

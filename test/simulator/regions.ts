@@ -11,22 +11,11 @@ import type { SeededRandom } from './random.ts';
 import type { SimulatedCluster } from './simulate.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import { assertInvariant } from './violation.ts';
-
-export type SimulatedRegion = 'east' | 'west';
+import { type SimulatedRegion, getSimulatedRegion, getRegionDelayMs } from './region-layout.ts';
 
 /** Faults that are aimed at a step of a switch. */
 export const switchFaults = ['crash-leader', 'crash-target', 'crash-all', 'cut-link', 'isolate-leader'] as const;
 export type SwitchFault = (typeof switchFaults)[number];
-
-/** Nodes 1 to 3 are in the east, which is the initial primary, and the others in the west. */
-export function getSimulatedRegion(node: NodeId): SimulatedRegion {
-  return node <= nodesPerRegion ? 'east' : 'west';
-}
-
-/** Returns the latency that a frame has in addition if it crosses between the regions. */
-export function getRegionDelayMs(from: NodeId, to: NodeId): number {
-  return getSimulatedRegion(from) === getSimulatedRegion(to) ? 0 : regionLinkDelayMs;
-}
 
 /** Runs autopilot in two regions, requests switches, injects faults at their steps, and checks where the votes are. */
 export class SimulatedRegions {

@@ -1,7 +1,8 @@
 import { defaultRaftLimits } from '@lockstep/core/raft/limits';
 import { describe, expect, test } from 'vitest';
 import { regionLinkDelayMs } from '../limits.ts';
-import { type SimulatedRegion, type SimulatedRegions, switchFaults } from '../regions.ts';
+import { type SimulatedRegions, switchFaults } from '../regions.ts';
+import type { SimulatedRegion } from '../region-layout.ts';
 import { ScenarioHarness } from './scenario-harness.fixture.ts';
 
 /** Starts six nodes with the default timings and limits, and 80 ms for a round trip between the regions. */
