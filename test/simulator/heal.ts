@@ -1,20 +1,41 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import { formatVotingConfig } from './check/membership-model.ts';
 import { convergenceTimeoutSeconds, operationsPerLivenessCheck, electionTimeoutsToRecoverMax } from './limits.ts';
-import type { SimulatedCluster } from './simulate.ts';
 import type { SimulatedNode } from './simulated-node.ts';
-import { withoutFaults } from './swarm.ts';
+import { withoutFaults, type FaultAndLoadConfig } from './swarm.ts';
 import { assertInvariant } from './violation.ts';
+import type { SimulatedClients } from './clients.ts';
+import type { EventScheduler } from './event-scheduler.ts';
+import type { InvariantChecker } from './check/checker.ts';
+import type { NetworkLinks } from './network-links.ts';
+import type { SimulatedOperators } from './operators.ts';
+import type { SeededRandom } from './random.ts';
+import type { SimulationTrace } from './trace.ts';
 
 const emptyMembership = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 
 const rule = '28 a healed cluster works';
 
+/** What the recovery check uses of `SimulatedCluster`. */
+interface FaultyCluster {
+  readonly scheduler: EventScheduler;
+  readonly checker: InvariantChecker;
+  readonly nodes: readonly SimulatedNode[];
+  readonly links: NetworkLinks;
+  readonly trace: SimulationTrace;
+  readonly swarm: FaultAndLoadConfig;
+  readonly random: SeededRandom;
+  readonly clients: SimulatedClients;
+  readonly operators: SimulatedOperators;
+  readonly setSwarmConfig: (swarm: FaultAndLoadConfig) => void;
+  readonly advance: (ms: number, isDone?: () => boolean) => boolean;
+}
+
 /**
  * Removes all faults and checks liveness: a leader is elected, reads and writes succeed, and all members converge on
  * the committed state.
  */
-export function clearFaultsAndAssertRecovery(cluster: SimulatedCluster): void {
+export function clearFaultsAndAssertRecovery(cluster: FaultyCluster): void {
   const { nodes, random, links, scheduler, trace } = cluster;
   trace.record(scheduler.nowMs, 'heal');
   // Crash all nodes in half of the runs, to verify that acknowledged writes are durable.
@@ -53,7 +74,7 @@ export function clearFaultsAndAssertRecovery(cluster: SimulatedCluster): void {
 
 /** Retries an operation until it succeeds, because leader and membership changes may still be in progress. */
 function retryUntilSuccess(
-  cluster: SimulatedCluster,
+  cluster: FaultyCluster,
   params: { readonly what: string; readonly count: number; readonly lost: ReadonlySet<NodeId> },
   send: (node: SimulatedNode, done: (isDone: boolean) => void) => void,
 ): void {
@@ -87,7 +108,7 @@ function isStranded(node: SimulatedNode, members: readonly NodeId[]): boolean {
 }
 
 /** Returns the members according to the committed log. */
-function listMembers({ nodes, checker }: SimulatedCluster): readonly SimulatedNode[] {
+function listMembers({ nodes, checker }: FaultyCluster): readonly SimulatedNode[] {
   const { committed } = checker;
   const voting = committed.votingAt(committed.lastIndex);
   const isMember = ({ id }: SimulatedNode): boolean =>
@@ -95,12 +116,12 @@ function listMembers({ nodes, checker }: SimulatedCluster): readonly SimulatedNo
   return nodes.filter(isMember);
 }
 
-function findLeader(cluster: SimulatedCluster): SimulatedNode | undefined {
+function findLeader(cluster: FaultyCluster): SimulatedNode | undefined {
   return listMembers(cluster).find((node) => node.consensus?.load().raft.role === 'leader');
 }
 
 /** Describes why the cluster has not converged, or returns undefined if it has. */
-function findDivergence(cluster: SimulatedCluster, lost: ReadonlySet<NodeId>): string | undefined {
+function findDivergence(cluster: FaultyCluster, lost: ReadonlySet<NodeId>): string | undefined {
   const { committed } = cluster.checker;
   const last = committed.lastIndex;
   const voting = committed.votingAt(last);

@@ -8,26 +8,41 @@ import { planRegionSwitch } from '@lockstep/core/regions/plan-switch';
 import { formatVotingConfig } from './check/membership-model.ts';
 import { convergenceTimeoutSeconds, nodesPerRegion, regionLinkDelayMs } from './limits.ts';
 import type { SeededRandom } from './random.ts';
-import type { SimulatedCluster } from './simulate.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import { assertInvariant } from './violation.ts';
 import { type SimulatedRegion, getSimulatedRegion, getRegionDelayMs } from './region-layout.ts';
+import type { EventScheduler } from './event-scheduler.ts';
+import type { InvariantChecker } from './check/checker.ts';
+import type { NetworkLinks } from './network-links.ts';
+import type { FaultAndLoadConfig } from './swarm.ts';
+import type { SimulationTrace } from './trace.ts';
 
 /** Faults that are aimed at a step of a switch. */
 export const switchFaults = ['crash-leader', 'crash-target', 'crash-all', 'cut-link', 'isolate-leader'] as const;
 export type SwitchFault = (typeof switchFaults)[number];
 
+/** What the regions use of `SimulatedCluster`. */
+interface RegionalCluster {
+  readonly scheduler: EventScheduler;
+  readonly checker: InvariantChecker;
+  readonly nodes: readonly SimulatedNode[];
+  readonly links: NetworkLinks;
+  readonly trace: SimulationTrace;
+  readonly swarm: FaultAndLoadConfig;
+  readonly advance: (ms: number, isDone?: () => boolean) => boolean;
+}
+
 /** Runs autopilot in two regions, requests switches, injects faults at their steps, and checks where the votes are. */
 export class SimulatedRegions {
   /** Called when autopilot begins a step. */
   onStep: (step: AutopilotStep, leader: SimulatedNode) => void = () => undefined;
-  readonly #cluster: SimulatedCluster;
+  readonly #cluster: RegionalCluster;
   readonly #random: SeededRandom;
   /** The entry at which the first primary took all votes. Before it, all six nodes vote. */
   #firstPrimaryIndex = Number.POSITIVE_INFINITY;
   #isStopped = false;
 
-  constructor(cluster: SimulatedCluster, random: SeededRandom) {
+  constructor(cluster: RegionalCluster, random: SeededRandom) {
     this.#cluster = cluster;
     this.#random = random;
   }

@@ -17,7 +17,7 @@ import { SimulatedRegions } from './regions.ts';
 import { RestoreWorkload } from './restores.ts';
 import { SimulatedServers } from './servers.ts';
 import { type FaultAndLoadOverrides, simplifyFaultAndLoadConfig } from './simplify.ts';
-import { SimulatedNode } from './simulated-node.ts';
+import { SimulatedNode, type SimulatedNodeOptions, type NodeContext } from './simulated-node.ts';
 import { createTracedRaftFactory } from './state-trace/traced-cores.ts';
 import { generateFaultAndLoadConfig, getRaftLimits, type FaultAndLoadConfig } from './swarm.ts';
 import { SimulationTrace } from './trace.ts';
@@ -25,7 +25,6 @@ import { uniqueValueRegisterModel } from './versioned-register.ts';
 import { assertInvariant, InvariantViolation } from './violation.ts';
 import { NetworkLinks } from './network-links.ts';
 import type { NetworkFrameKind } from './instrumentation.ts';
-import type { SimulatedNodeOptions, SimulationContext } from './simulation-context.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -94,7 +93,7 @@ export class SimulatedCluster {
   readonly regions: SimulatedRegions | undefined;
   readonly #faults: FaultInjector;
   readonly #restores: RestoreWorkload | undefined;
-  readonly #context: SimulationContext;
+  readonly #context: NodeContext;
   readonly #sickVoters = new SickVoterChecker(this);
   #activeNode: NodeId | undefined;
   #frameKind: NetworkFrameKind = 'driver';
@@ -261,7 +260,7 @@ export class SimulatedCluster {
     return new SimulatedNode(id, { context: this.#context, incarnation: 1 + this.random.below(2 ** 40), ...params });
   }
 
-  #createContext(network: MemoryNetwork, { stateTrace, nodeOptions }: SimulationOptions): SimulationContext {
+  #createContext(network: MemoryNetwork, { stateTrace, nodeOptions }: SimulationOptions): NodeContext {
     const { scheduler, trace, checker } = this;
     return {
       scheduler,

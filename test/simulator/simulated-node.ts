@@ -9,14 +9,21 @@ import type { PeerTermAndCommitIndex } from '@lockstep/core/members/member-repor
 import type { BootstrapMember } from '@lockstep/core/members/bootstrap';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import type { FreeSpaceLevel } from '@lockstep/core/peers/node-report';
-import type { MembershipOutcome, MembershipRequest, ProposeOutcome, ReadOutcome } from '@lockstep/core/port';
+import type {
+  MembershipOutcome,
+  MembershipRequest,
+  ProposeOutcome,
+  ReadOutcome,
+  CommittedEntry,
+} from '@lockstep/core/port';
 import { createStateMachineDisk, SimulatedStateMachine, type StateMachineDisk } from './machine.ts';
 import { SimulatedCrashError } from './simulated-crash-error.ts';
 import { SimulatedDisk } from './simulated-disk.ts';
 import { startSimulatedRaftDriver, wallStartMs } from './start-driver.ts';
 import { InvariantViolation } from './violation.ts';
 import type { InstrumentationHooks } from './instrumentation.ts';
-import type { SimulatedNodeOptions, PausableEventKind, SimulationContext } from './simulation-context.ts';
+import type { PausableEventKind, SimulationContext } from './simulation-context.ts';
+import type { AppliedTransaction } from './key-value.ts';
 
 const emptyMembership = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 
@@ -26,13 +33,32 @@ interface Running {
   readonly log: MemoryLog;
 }
 
+/** The context, with the listeners to which a node reports. */
+export interface NodeContext extends SimulationContext {
+  readonly onApply: (node: SimulatedNode, entry: CommittedEntry, applied: readonly AppliedTransaction[]) => void;
+  readonly onInstall: (node: SimulatedNode, index: number) => void;
+  readonly onCrash: (node: SimulatedNode) => void;
+}
+
+export interface SimulatedNodeOptions {
+  readonly context: NodeContext;
+  /**
+   * Returns the peers in the node's startup configuration. The node uses these peers until it learns the cluster
+   * membership.
+   */
+  readonly members: () => readonly BootstrapMember[];
+  readonly isJoining: boolean;
+  /** Random ID of the node's disk, which lets peers detect that the disk was replaced. */
+  readonly incarnation: number;
+}
+
 /** Runs the production Raft driver with a simulated disk, clock and process lifecycle. */
 export class SimulatedNode {
   readonly id: NodeId;
   readonly disk: SimulatedDisk;
   readonly isJoining: boolean;
   readonly incarnation: number;
-  readonly #context: SimulationContext;
+  readonly #context: NodeContext;
   readonly #members: () => readonly BootstrapMember[];
   readonly #machineDisk: StateMachineDisk = createStateMachineDisk();
   #image: MemoryLogImage = createEmptyMemoryLogImage(emptyMembership);

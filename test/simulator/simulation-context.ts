@@ -1,16 +1,13 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { BootstrapMember } from '@lockstep/core/members/bootstrap';
 import type { MemoryNetwork } from '@lockstep/core/peers/memory-peers.fixture';
 import type { NodeOptions } from '@lockstep/core/node-options';
-import type { CommittedEntry, StateMachine } from '@lockstep/core/port';
+import type { StateMachine } from '@lockstep/core/port';
 import type { RaftOptions } from '@lockstep/core/raft/core';
 import type { Raft } from '@lockstep/core/raft/raft';
 import type { EventScheduler } from './event-scheduler.ts';
 import type { InvariantChecker } from './check/checker.ts';
 import type { SickVoterChecker } from './check/sick-voters.ts';
-import type { AppliedTransaction } from './key-value.ts';
 import type { SeededRandom } from './random.ts';
-import type { SimulatedNode } from './simulated-node.ts';
 import type { FaultAndLoadConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
 import type { NetworkFrameKind } from './instrumentation.ts';
@@ -32,23 +29,8 @@ export interface SimulationContext {
   /** Runs one turn of a node's event loop and reports its core's output to the checker. */
   readonly runTurn: (id: NodeId, turn: () => void) => void;
   readonly withFrameKind: (kind: NetworkFrameKind, send: () => void) => void;
-  readonly onApply: (node: SimulatedNode, entry: CommittedEntry, applied: readonly AppliedTransaction[]) => void;
-  readonly onInstall: (node: SimulatedNode, index: number) => void;
   /**
    * Reports the error of a wall clock that a node cannot check, because it has had no plausible time since its start.
    */
   readonly onClockTrusted: (errorMs: number) => void;
-  readonly onCrash: (node: SimulatedNode) => void;
-}
-
-export interface SimulatedNodeOptions {
-  readonly context: SimulationContext;
-  /**
-   * Returns the peers in the node's startup configuration. The node uses these peers until it learns the cluster
-   * membership.
-   */
-  readonly members: () => readonly BootstrapMember[];
-  readonly isJoining: boolean;
-  /** Random ID of the node's disk, which lets peers detect that the disk was replaced. */
-  readonly incarnation: number;
 }

@@ -1,9 +1,25 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { NodeStatusReport } from '@lockstep/core/peers/node-report';
+import type { NodeStatusReport, FreeSpaceLevel } from '@lockstep/core/peers/node-report';
 import type { PeerMessage } from '@lockstep/core/peers/peers';
 import type { MembershipChange, RaftStatus } from '@lockstep/core/raft/types';
-import type { SimulatedCluster } from '../simulate.ts';
+import type { ConsensusNode } from '@lockstep/core/node-options';
 import { assertInvariant } from '../violation.ts';
+import type { EventScheduler } from '../event-scheduler.ts';
+import type { FaultAndLoadConfig } from '../swarm.ts';
+
+/** What the checker reads of `SimulatedCluster`. */
+interface ObservedCluster {
+  readonly scheduler: EventScheduler;
+  readonly swarm: FaultAndLoadConfig;
+  /** In ID order. */
+  readonly nodes: readonly ObservedNode[];
+}
+
+interface ObservedNode {
+  readonly consensus: ConsensusNode | undefined;
+  readonly freeSpace: FreeSpaceLevel;
+  readonly machine: { readonly isStateCorrupt: boolean } | undefined;
+}
 
 type Condition = 'healthy' | 'full' | 'corrupt' | 'unknown';
 
@@ -26,11 +42,11 @@ const reportLifetimeMs = 4_000;
  * voter had when it sent its report, not from the report's content.
  */
 export class SickVoterChecker {
-  readonly #cluster: SimulatedCluster;
+  readonly #cluster: ObservedCluster;
   readonly #sent = new Map<string, Condition>();
   readonly #observations = new Map<NodeId, Map<NodeId, Observation>>();
 
-  constructor(cluster: SimulatedCluster) {
+  constructor(cluster: ObservedCluster) {
     this.#cluster = cluster;
   }
 
