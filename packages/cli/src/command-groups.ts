@@ -81,7 +81,19 @@ export const commandGroups: readonly CommandGroup[] = [
     load: async ({ terminal }) => (await import('./cluster/server/server.ts')).buildConfigCommand(terminal),
   },
   {
-    names: ['status', 'init', 'unseal', 'seal'],
+    names: ['status'],
+    section: 'operate',
+    load: async ({ connectToCluster, terminal }) =>
+      (await import('./cluster/status/status.ts')).buildStatusCommand(connectToCluster, terminal),
+  },
+  {
+    names: ['init'],
+    section: 'operate',
+    load: async ({ connectToCluster, terminal }) =>
+      (await import('./cluster/init/init.ts')).buildInitCommand(connectToCluster, terminal),
+  },
+  {
+    names: ['unseal', 'seal'],
     section: 'operate',
     load: async ({ connectToCluster, terminal }) =>
       (await import('./cluster/seal/seal.ts')).buildSealCommands(connectToCluster, terminal),

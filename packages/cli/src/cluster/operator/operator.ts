@@ -4,6 +4,7 @@ import { command, connectToRootNamespace, type SessionFactory } from '../../prog
 import { formatJson, formatValue } from '../../program/output.ts';
 import { formatUnwrappedTable } from '../../program/terminal-width.ts';
 import type { Terminal } from '../../program/terminal.ts';
+import { buildInitCommand } from '../init/init.ts';
 import { buildRaftAutopilotCommand } from '../members/cluster-autopilot.ts';
 import { buildKeyShareCommands } from '../seal/key-shares.ts';
 import { buildKeyringCommands } from '../seal/keyring.ts';
@@ -14,8 +15,9 @@ import { buildSnapshotCommand } from '../snapshot/snapshot.ts';
 export function buildOperatorCommand(connect: SessionFactory, terminal: Terminal): Command {
   const connectToCluster = connectToRootNamespace(connect);
   const operator = command('operator', 'Vault-compatible names for init, unseal, seal, snapshots and autopilot', []);
+  operator.addCommand(buildInitCommand(connectToCluster, terminal));
   for (const build of [buildSealCommands, buildKeyShareCommands, buildKeyringCommands])
-    for (const cmd of build(connectToCluster, terminal)) if (cmd.name() !== 'status') operator.addCommand(cmd);
+    for (const cmd of build(connectToCluster, terminal)) operator.addCommand(cmd);
   const raft = command('raft', 'peers, snapshots and autopilot', [
     'lockstep operator raft snapshot save backup.snapshot',
   ])
