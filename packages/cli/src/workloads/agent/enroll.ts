@@ -6,7 +6,7 @@ import { shell } from '@lockstep/contract/command-line';
 import type { HostCredentials } from '@lockstep/reports/service-reports';
 import { CliError, remoteErrorExitCode } from '../../program/failure.ts';
 import { replaceControlCharacters } from '../../program/output.ts';
-import { type GlobalOptions, resolveClientSettings, resolveHeadersFor } from '../../connection/settings.ts';
+import { resolveClientSettings, resolveHeadersFor } from '../../connection/settings.ts';
 import type { Terminal } from '../../program/terminal.ts';
 import { readFileOrStdin } from '../../program/text-input.ts';
 import { defaultPort, splitAddresses } from '../../connection/token-source.ts';
@@ -16,13 +16,7 @@ import { decodeEnrollmentToken } from '../host/enrollment-token.ts';
 import { requireNoConnectionOptions } from '../host/invitation.ts';
 import { prepareImage } from './prepare-image.ts';
 import { obtainCaPem, overrideTrust } from '../host/token-trust.ts';
-
-export interface EnrollOptions extends GlobalOptions {
-  readonly config: string;
-  readonly service?: readonly string[];
-  readonly group?: string;
-  readonly login?: string;
-}
+import type { EnrollOptions } from './agent-options.ts';
 
 type Failure = Exclude<Outcome, { readonly kind: 'applied' }>;
 

@@ -3,7 +3,7 @@ import { createLocalError } from '../../program/failure.ts';
 import type { Terminal } from '../../program/terminal.ts';
 import { splitAddresses } from '../../connection/token-source.ts';
 import { planConfiguration, replaceFiles } from './agent-files.ts';
-import type { EnrollOptions } from './enroll.ts';
+import type { EnrollOptions } from './agent-options.ts';
 import { overrideTrust } from '../host/token-trust.ts';
 
 /**

@@ -7,7 +7,7 @@ import { parseWholeNumber } from '../../program/option-values.ts';
 import type { GlobalOptions } from '../../connection/settings.ts';
 import type { Terminal } from '../../program/terminal.ts';
 import { describeVersion } from '../../version.ts';
-import { buildEnvironment } from '../agent/agent.ts';
+import { buildEnvironment } from '../agent/agent-environment.ts';
 
 /** Builds the `lockstep csi-driver` command. */
 export function buildCsiDriverCommand(terminal: Terminal): Command {
