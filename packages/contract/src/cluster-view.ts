@@ -6,7 +6,7 @@ import type { ProvenanceBinding } from './provenance.ts';
 import type { SecretConsumers } from './secret-consumers.ts';
 import type { Secret } from './secret.ts';
 import type { ParentFact } from './delegation.ts';
-import type { Call } from './engine.ts';
+import type { Call } from './call.ts';
 
 /** Read-only cluster information that is available to an engine. */
 export interface ClusterView {

@@ -1,4 +1,5 @@
-import type { Call, Decision, MountView } from './engine.ts';
+import type { Decision } from './decision.ts';
+import type { Call, MountView } from './call.ts';
 import type { Link } from './provenance.generated.ts';
 
 /**

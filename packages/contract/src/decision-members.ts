@@ -1,6 +1,7 @@
-// The optional members of `Decision` (engine.ts) that few handlers return, grouped by purpose.
+// The optional members of `Decision` (decision.ts) that few handlers return, grouped by purpose.
 import type { ParentFact } from './delegation.ts';
-import type { Expectation, LoginGrant } from './engine.ts';
+import type { LoginGrant } from './login-grant.ts';
+import type { Expectation } from './expectation.ts';
 import type { SecretRevision } from './secret-revision.ts';
 
 /** The members of a `Decision` with which an auth method logs a client in, or an engine checks a guess. */

@@ -1,6 +1,15 @@
-import type { Call, Decision, EncodedDecision } from './engine.ts';
+import type { Decision, EffectDecision } from './decision.ts';
+import type { Call } from './call.ts';
 import type { TimerClass } from './scheduled-job.ts';
 import type { Codec } from './base/wire.ts';
+import type { BuiltInAction } from './built-in.ts';
+
+/** A decision of an `Engine`. */
+export interface EncodedDecision extends EffectDecision<Uint8Array> {
+  readonly builtIn?: BuiltInAction;
+  /** True if a fact is one of `StandbyRules.keyFacts`. */
+  readonly hasKeyFact?: boolean;
+}
 
 export type DecisionEncoder<Fact> = (
   call: Call,

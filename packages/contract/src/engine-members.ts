@@ -2,7 +2,9 @@
 import type { CredentialStore } from './credential-store.ts';
 import type { DelegatedRequest } from './delegation.ts';
 import type { EngineGauge } from './engine-gauge.ts';
-import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from './engine.ts';
+import type { Decision } from './decision.ts';
+import type { Call } from './call.ts';
+import type { LoginGrant } from './login-grant.ts';
 import type { UnsignedSvid } from './implied-login.ts';
 import type { EngineInventory } from './inventory.ts';
 import type { MainThreadTask } from './main-thread-task.ts';
@@ -10,6 +12,7 @@ import type { ScheduledJob, TimerRule } from './scheduled-job.ts';
 import type { ReadableState } from './state.ts';
 import type { LoginSource } from './login-source.ts';
 import type { UnsafeSettingRule } from './unsafe-setting.ts';
+import type { TimeMs } from './ids.ts';
 
 /** The members of an `EngineSpec` that renew and revoke its credentials, such as those with a lease. */
 export interface EngineCredentialMembers<Fact> {
@@ -47,6 +50,14 @@ export interface EngineCredentialMembers<Fact> {
    * undo a later change.
    */
   readonly repeatsLostFact?: ((fact: Fact, state: ReadableState) => boolean) | undefined;
+}
+
+/** A lease or login token, as passed to the engine that issued it. */
+export interface IssuedLeaseOrToken {
+  readonly payload: Uint8Array;
+  readonly issuedMs: TimeMs;
+  /** Expiry time in milliseconds since the Unix epoch; 0 means no expiry. */
+  readonly expiresMs: number;
 }
 
 /** The members of an `EngineSpec` that run scheduled work. */

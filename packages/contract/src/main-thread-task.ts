@@ -1,4 +1,4 @@
-import type { Call } from './engine.ts';
+import type { Call } from './call.ts';
 
 /** A function that runs on the node's main thread, also if a request worker calls it. */
 export interface MainThreadTask<Argument = never, Result = unknown> {

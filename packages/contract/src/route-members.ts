@@ -1,5 +1,6 @@
 // The members of `Route` (engine.ts) that few routes declare, grouped by purpose. Each has a default.
-import type { Reply, Call, LockExemption } from './engine.ts';
+import type { Call } from './call.ts';
+import type { Reply } from './reply.ts';
 import type { ImpliedRequest } from './implied-request.ts';
 import type { Validator } from './secret-revision.ts';
 import type { ReadableState } from './state.ts';
@@ -39,6 +40,13 @@ export interface RouteAuthorizationMembers {
   /** Why a locked namespace still serves the route. If undefined, the route returns 503 there. */
   readonly lockExemption: LockExemption | undefined;
 }
+
+/**
+ * - `revocation`: the route lists, looks up or revokes credentials. It serves tokens of namespaces above the lock, and
+ *   only the policies of those namespaces apply.
+ * - `unlock`: the route ignores the lock of the request's namespace, but not the locks of its ancestors.
+ */
+export type LockExemption = 'revocation' | 'unlock';
 
 /** The members of a `Route` that change which requests it accepts, and how a client repeats one. */
 export interface RouteProtocolMembers {

@@ -1,4 +1,4 @@
-import type { Caller } from './engine.ts';
+import type { Caller } from './caller.ts';
 import type { JsonObject } from './base/json.ts';
 
 /** The services that use a KV secret. A decision depends on them being unchanged. */

@@ -20,7 +20,7 @@ import {
   ignoreEmpty,
   patchObjectField,
 } from '@lockstep/contract/fields';
-import { withEventOnSuccess } from '@lockstep/contract/engine-event';
+import { withEventOnSuccess } from '@lockstep/contract/event-on-success';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { ignoreVaultFields } from '@lockstep/contract/vault-fields';
 import { applyKvFact } from './apply.ts';

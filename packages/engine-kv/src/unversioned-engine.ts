@@ -5,7 +5,7 @@ import { type Call, type Decision, defineEngine, type Engine, createRouteFactory
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyField, withExactNumbers } from '@lockstep/contract/fields';
 import { type JsonObject, isRawNumber } from '@lockstep/contract/json';
-import { withEventOnSuccess } from '@lockstep/contract/engine-event';
+import { withEventOnSuccess } from '@lockstep/contract/event-on-success';
 import { applyKvFact } from './apply.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
 import { listSecretsFields, listSecrets, listSecretsRecursively } from './list-secrets.ts';
