@@ -1,7 +1,7 @@
 import type { PasswordPolicy } from './generate-password.ts';
 import type { MountId, NamespaceId, TimeMs } from './ids.ts';
 import type { ClusterView } from './cluster-view.ts';
-import type { DelegationClient } from './delegation.ts';
+import type { DelegationClient, ParentFact } from './delegation.ts';
 import type { PluginFile } from './plugin-file.ts';
 import type { JsonObject } from './base/json.ts';
 import type { LockoutSettings } from './lockout.ts';
@@ -31,7 +31,7 @@ export interface Call {
   readonly mount: MountView;
   /** The mount's namespace. The mount's full API path is `namespace.path + mount.path`. */
   readonly namespace: NamespaceView;
-  readonly cluster: ClusterView;
+  readonly cluster: ClusterView & LoginRetirer;
   readonly delegation: DelegationClient;
   readonly caller: Caller | undefined;
   /** The token that the caller sent. Used by endpoints that include the token in their response. */
@@ -109,6 +109,15 @@ export interface Call {
   readonly authorize?: (request: ImpliedRequest) => void;
   /** Set in a request worker. Only `defineMainThreadTask` uses it. */
   readonly relayTask?: ((taskName: string, argument: unknown) => Promise<unknown>) | undefined;
+}
+
+/** The member of `Call.cluster` that needs the call itself. */
+export interface LoginRetirer {
+  /**
+   * Returns the `Decision.parentFacts` that end what a user has obtained so far and what has no origin to check: her
+   * SVIDs with the logins that present them, and the orphans and batch tokens of 0.1.0-rc.3.
+   */
+  readonly retireLogins: (call: Call, name: string) => readonly ParentFact[];
 }
 
 /** The read-only settings of the mount that an engine runs in. */

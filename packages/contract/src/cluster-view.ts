@@ -5,8 +5,6 @@ import type { Link } from './provenance.generated.ts';
 import type { ProvenanceBinding } from './provenance.ts';
 import type { SecretConsumers } from './secret-consumers.ts';
 import type { Secret } from './secret.ts';
-import type { ParentFact } from './delegation.ts';
-import type { Call } from './call.ts';
 
 /** Read-only cluster information that is available to an engine. */
 export interface ClusterView {
@@ -62,11 +60,6 @@ export interface ClusterView {
   readonly describeOrigin: (token: Secret | undefined) => Uint8Array;
   /** Reports whether the source of a login would now refuse it. `origin` is a result of `describeOrigin`. */
   readonly hasSourceEnded: (origin: Uint8Array) => boolean;
-  /**
-   * Returns the `Decision.parentFacts` that end what a user has obtained so far and what has no origin to check: her
-   * SVIDs with the logins that present them, and the orphans and batch tokens of 0.1.0-rc.3.
-   */
-  readonly retireLogins: (call: Call, name: string) => readonly ParentFact[];
   /** Reports whether a login satisfies the current MFA enforcements of the call's namespace and its ancestors. */
   readonly satisfiesMfa: (login: EarlierLogin) => boolean;
   /**

@@ -1,7 +1,6 @@
 // A promotion loses the writes that the standby region had not received. These rules limit which writes that can be.
-import type { Route } from './engine.ts';
 import { matchesGlob } from './base/glob.ts';
-import { isReadOperation } from './operation.ts';
+import { isReadOperation, type Operation } from './operation.ts';
 import type { ReadableState } from './state.ts';
 
 /**
@@ -33,10 +32,18 @@ export interface StandbyRules<Fact> {
 /** The first words of the warning that the standby has not confirmed a write. Clients may rely on them. */
 export const standbyWarningPrefix = 'not replicated: ';
 
+/** The members of a `Route` that the rules match. */
+interface MatchedRoute {
+  readonly operation: Operation;
+  readonly path: string;
+  readonly aliasOf?: string | undefined;
+  readonly isPublic: boolean;
+}
+
 /** Reports whether a route's response waits for the standby. */
 export function isRestrictingWrite(
   { ordinaryWrites = [], publicRevocations = [] }: Omit<StandbyRules<never>, 'keyFacts'>,
-  route: Pick<Route<never>, 'operation' | 'path' | 'aliasOf' | 'isPublic'>,
+  route: MatchedRoute,
 ): boolean {
   if (isReadOperation(route.operation)) return false;
   const matches = (glob: string): boolean => matchesGlob(glob, route.aliasOf ?? route.path);

@@ -23,6 +23,7 @@ import { listTimeGaps, sumTimeGaps } from '../../apply/cluster-time.ts';
 import { listSpiffeIdLinks, hasRefusedLink } from '../services/service-links.ts';
 import { type ConsumerSource, findSecretConsumers } from '../services/secret-consumers.ts';
 import { emptyValue } from '@lockstep/contract/state';
+import type { Call } from '@lockstep/contract/engine';
 import { findValidToken } from '../authorize/authenticate.ts';
 import { describeOrigin, hasSourceEnded } from '../sources/origin.ts';
 import { isCertificateRevoked } from '../sources/revoked-certificates.ts';
@@ -33,7 +34,7 @@ export function createClusterView(
   { scope, mount: mountId, signal }: { readonly scope: Scope; readonly mount: MountId; readonly signal: AbortSignal },
   log: Pick<ReplicatedLog, 'listMembers' | 'listVoterIds'>,
   now: TimeMs,
-): ClusterView {
+): Call['cluster'] {
   const findTimerDelay = (key: string): string | undefined =>
     findDeferral(ignoreConflicts(runtime.state(internalMountId), 'only warnings use it'), { mount: mountId, key })
       ?.cause;
