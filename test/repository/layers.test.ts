@@ -17,7 +17,6 @@ import {
   requestLayers,
   serverLayers,
   dependenciesAllowedInTests,
-  foldersWithTypeCycles,
 } from './layers.ts';
 import {
   listFilesByExtension,
@@ -186,8 +185,7 @@ describe('imports', () => {
 
   it('form no cycle between files, even for types', () => {
     const graph = new Map<string, string[]>(files.map((file) => [file.path, []]));
-    for (const { from, to, isType } of internalEdges)
-      if (!isType || !foldersWithTypeCycles.some((folder) => from.startsWith(folder))) graph.get(from)?.push(to);
+    for (const { from, to } of internalEdges) graph.get(from)?.push(to);
     expect(findCycle(graph)).toBeUndefined();
   });
 });

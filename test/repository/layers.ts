@@ -373,12 +373,6 @@ export const featureGroupImports: { readonly [group: string]: readonly string[] 
   workloads: ['cluster', 'api', 'access'],
 };
 
-/** Folders in which `import type` may still close a cycle. Do not add one: move the shared type to a lower module. */
-export const foldersWithTypeCycles: readonly string[] = [
-  ...['agent', 'cli', 'client', 'contract', 'core', 'policy'].map((name) => `packages/${name}/`),
-  'test/simulator/',
-];
-
 /** An import restriction for one directory. It also covers test files if `isForTests` is set. */
 export interface FolderImportRule {
   readonly folder: string;
