@@ -105,7 +105,7 @@ export interface Call {
      */
     readonly isIsolated?: boolean;
   }) => Promise<R>;
-  /** Set if the route has {@link Route.authorizedAs}. Adds an implied request, or throws `denied`. */
+  /** Set if the route has `Route.authorizedAs`. Adds an implied request, or throws `denied`. */
   readonly authorize?: (request: ImpliedRequest) => void;
   /** Set in a request worker. Only `defineMainThreadTask` uses it. */
   readonly relayTask?: ((taskName: string, argument: unknown) => Promise<unknown>) | undefined;
