@@ -8,14 +8,14 @@ import type { AgentContext } from '../workload/context.ts';
 import { markOutdated } from '../workload/delivered-files.ts';
 import { createLoggedHealth, describeError, type ItemHealth } from '../workload/item-health.ts';
 import type { StateStore } from '../workload/machine.ts';
-import type { ServiceSpec, SpiffeSpec, WorkloadOptions, WorkloadStatus } from '../workload/options.ts';
+import type { ServiceSpec, SpiffeSpec, WorkloadOptions, WorkloadStatus, StartedWorkload } from '../workload/options.ts';
 import { isRefusedAs } from '../workload/send-request.ts';
-import type { StartedWorkload } from '../workload/workload.ts';
 import { revokeWorkload } from '../workload/workload-state.ts';
 import type { HealthMonitor } from './health-monitor.ts';
 import { type HeldSecret, type Revision, updateSecrets } from './held-secrets.ts';
 import type { HostRollout } from './host-rollout.ts';
 import { type Definition, parseDelivery } from './read-definition.ts';
+import { startWorkload } from '../workload/workload.ts';
 
 export interface ServiceOptions
   extends ServiceSpec,
@@ -219,7 +219,8 @@ export class ServiceWorkload {
   }
 
   #start(state: ServiceState, content: Content, start: StartOptions): void {
-    const workload = this.#context.machine.startWorkload(this.#context, {
+    const { startServiceWorkload = startWorkload } = this.#context;
+    const workload = startServiceWorkload(this.#context, {
       ...this.#options,
       ...content,
       ...start,
