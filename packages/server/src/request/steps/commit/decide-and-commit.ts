@@ -10,13 +10,14 @@ import {
   requireTokensReplaceableOnRetry,
   buildCredentialRevocationFacts,
   addCredentialsToReply,
+  type IssuedCredentialFacts,
 } from '../../credentials/issued-credentials.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { LogWriter } from '../../runtime-interfaces.ts';
 import type { IdempotentOutcome } from '../../../apply/idempotency.ts';
 import { createClientDisconnectedError } from '../../../offload/client-disconnected.ts';
 import type { WriteOutcome } from '../../../apply/pending-writes.ts';
-import { chargeIssuanceLimit } from '../../credentials/charge-issuance.ts';
+import { chargeIssuanceLimit, type IssuanceCharge } from '../../credentials/charge-issuance.ts';
 import { isUnauthenticated } from '../../wrapping/public-wrapping.ts';
 import { replayReply, findIdempotencyRecord, requireNewerAttempt, requireRevocable } from './idempotency.ts';
 import { ConflictError } from '../../conflicts/conflict-error.ts';
@@ -37,82 +38,163 @@ import { getTenantId, getTurnKey } from '../../scope.ts';
 /** Maximum size of a transaction for which `Decision.isCheapToApply` counts. */
 const cheapTransactionBytesMax = 8_192;
 
+/** A handler's decision, with the credentials that the server issues for it. Nothing of it is recorded yet. */
+interface Draft {
+  readonly decision: EncodedDecision;
+  /** The preconditions of the request's admission, and of the handler's reads. */
+  readonly expects: readonly TransactionExpectation[];
+  /** The token or lease that the decision grants. */
+  readonly grants: IssuedCredentialFacts;
+  /** The outcome of an earlier attempt with the same idempotency key, if one was applied. */
+  readonly previous: IdempotentOutcome | undefined;
+  /** The preconditions for replacing the tokens of that attempt. */
+  readonly replaceable: readonly TransactionExpectation[];
+}
+
+/** What the server adds to the engine's facts. */
+type HostChanges = TransactionInput['hostChanges'] & { readonly spendsTokenUse: boolean };
+
 /**
  * Runs the route's handler, commits its decision with the credentials that it issues, and runs its effects. Returns
  * `retry` if the attempt changed nothing and the request must be admitted again, for example after a conflict.
+ *
+ * Every request runs this function. Its phases share one body, because an async function for each would allocate a
+ * promise. `benchmarks/src/allocation` has the budgets.
  */
 export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promise<Outcome> {
-  const { request, admitted, deadline, inFlight } = attempt;
-  const { trace } = inFlight;
-  const { route, call, reads } = admitted;
+  const { request, admitted, inFlight } = attempt;
+  const { call } = admitted;
+
+  // 1. Replay. A repeated request gets the reply of the applied attempt, or prepares to replace its credentials.
   const idempotency = findIdempotencyRecord(runtime, request, admitted);
   inFlight.firstIdempotencyVersion ??= idempotency?.version;
   const previous = idempotency?.outcome;
-  const mayReplay = route.onRepeat === 'replay' && !hasIssuedCredentials(previous?.results ?? []);
-  if (previous !== undefined && mayReplay)
-    return { kind: 'completed', reply: await replayReply(runtime, previous, call.now) };
-  if (idempotency?.outcome !== undefined)
+  if (idempotency !== undefined && previous !== undefined) {
+    if (isReplayable(admitted, previous))
+      return { kind: 'completed', reply: await replayReply(runtime, previous, call.now) };
     await requireNewerAttempt(request, idempotency, inFlight.firstIdempotencyVersion);
+  }
   const replaceable = requireTokensReplaceableOnRetry(runtime, previous?.results ?? [], call.now);
+
+  // 2. Decide. The handler changes nothing.
   const decision = await runHandler(runtime, attempt, previous?.results);
   if ('conflict' in decision) return { kind: 'retry', conflict: decision.conflict };
+  // Only the handler knows a login's role, so the quota of that role could not be charged earlier.
   if (decision.login !== undefined) await attempt.chargeRoleQuota(inFlight.login.role ?? '');
-  trace?.endStep('handle');
+  inFlight.trace?.endStep('handle');
   if (idempotency !== undefined) requireRevocable(decision);
-  // A write proposed after the deadline would have an unknown outcome, and no client would be waiting for it.
-  if (performance.now() > deadline)
-    throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
-  const expects = [...admitted.expects, ...reads.takeForDecision(call.mount.id, decision)];
-  const results = previous?.results ?? [];
+  requireTimeToRecord(attempt);
+
+  // 3. Charge. The server builds the token or lease, and counts it against the issuance limit. It may refuse both.
+  const expects = [...admitted.expects, ...admitted.reads.takeForDecision(call.mount.id, decision)];
   const grants = buildIssuedCredentialFacts(runtime, {
     request,
     admitted,
     decision,
     login: inFlight.login,
     expects,
-    previous: results,
+    previous: previous?.results ?? [],
   });
-  const charged = chargeIssuanceLimit(runtime, admitted, { decision, grants });
-  const refuse = (error: LockstepError, bookkeeping: readonly FactRecord[]): Promise<Outcome> =>
-    refuseGrant(runtime, attempt, { decision, error, bookkeeping, expects: [...expects, ...grants.expects] });
+  const draft: Draft = { decision, expects, grants, previous, replaceable };
+  const charged = chargeIssuanceLimit(runtime, admitted, draft);
   // The issuance limit precedes the MFA check: its error does not depend on the passcode, and so spends none.
-  if (charged.refusal !== undefined) return await refuse(charged.refusal, []);
-  if (grants.refusal !== undefined) return await refuse(grants.refusal, grants.bookkeeping);
-  const { refusal, revision, facts = [], parentFacts = [] } = decision;
-  // Public routes don't count against a token's use limit.
-  const use = runtime.buildTokenUse(route.isPublic ? undefined : admitted.token);
-  const superseded =
-    previous !== undefined && route.onRepeat === 'replay' && refusal === undefined
-      ? buildCredentialRevocationFacts(runtime, admitted.scope, results)
-      : [];
-  const forgotten = refusal === undefined ? buildDeclaredValuesDeletion(runtime, admitted) : [];
-  const hostChanges = {
-    facts: [...superseded, ...forgotten, ...grants.facts, ...use.facts, ...charged.facts],
-    expects: [...expects, ...replaceable, ...grants.expects, ...use.expects, ...charged.expects],
-    hasGrants: grants.facts.length > 0,
-    isRefused: refusal !== undefined,
-    hasCheckedPasscode: grants.hasCheckedPasscode,
-  };
-  const isEmpty = facts.length + parentFacts.length + hostChanges.facts.length === 0;
+  if (charged.refusal !== undefined)
+    return await refuseGrant(runtime, attempt, draft, { error: charged.refusal, bookkeeping: [] });
+  if (grants.refusal !== undefined)
+    return await refuseGrant(runtime, attempt, draft, { error: grants.refusal, bookkeeping: grants.bookkeeping });
+  const hostChanges = buildHostChanges(runtime, admitted, draft, charged);
+
+  // 4. Record. One transaction holds all facts. A request that has none only checks its preconditions.
+  const isEmpty = countFacts(decision, hostChanges) === 0;
   const outcome =
     isEmpty && !isGuessableLogin(admitted, decision)
       ? completeWithoutWrite(runtime, admitted, decision, expects)
       : toOutcome(await recordDecision(runtime, attempt, { decision, idempotency, hostChanges }), decision);
-  trace?.endStep('record');
-  if (outcome.kind === 'over-quota') return await refuse(outcome.error, grants.bookkeeping);
+  inFlight.trace?.endStep('record');
+  if (outcome.kind === 'over-quota')
+    return await refuseGrant(runtime, attempt, draft, { error: outcome.error, bookkeeping: grants.bookkeeping });
   if (outcome.kind === 'retry') return outcome;
-  inFlight.retrier.endTurn();
-  runtime.deferredResponses.markCommitted(reads);
-  if (use.facts.length > 0) runtime.chargedRequests.add(request);
-  if (refusal !== undefined) throw refusal;
-  const loginUse = grants.login?.issued && describeLoginUse(runtime, admitted, decision, grants.login.issued);
-  if (loginUse !== undefined) runtime.uses.record(loginUse);
+  markCommitted(runtime, attempt, hostChanges);
+  // A handler's refusal has facts too, such as the count of a failed login. It is thrown once they are recorded.
+  if (decision.refusal !== undefined) throw decision.refusal;
+  recordLoginUse(runtime, admitted, draft);
   if (decision.hasKeyFact === true) await requireKeyReplicated(runtime, call.now);
-  const completed = { kind: 'completed', leased: grants.lease, revision } as const;
-  const complete = (reply: Reply): Outcome => ({ ...completed, reply: addCredentialsToReply(reply, grants) });
-  if (decision.effect === undefined) return complete(outcome.reply);
-  const effects = runEffects(runtime, { ...attempt, decision, lease: grants.lease });
-  return await effects.then(complete, (error: unknown) => toEffectRetry(error, isEmpty));
+
+  // 5. Run effects. They change other systems, so they start only after the lease that undoes them is recorded.
+  if (decision.effect === undefined) return buildCompletion(draft, outcome.reply);
+  return await runEffects(runtime, { ...attempt, decision, lease: grants.lease }).then(
+    (reply) => buildCompletion(draft, reply),
+    (error: unknown) => toEffectRetry(error, isEmpty),
+  );
+}
+
+/** Reports whether a repeated request gets the earlier reply. The reply with a token or lease is never stored. */
+function isReplayable({ route }: AdmittedRequest, previous: IdempotentOutcome): boolean {
+  return route.onRepeat === 'replay' && !hasIssuedCredentials(previous.results);
+}
+
+/** A write proposed after the deadline would have an unknown outcome, and no client would be waiting for it. */
+function requireTimeToRecord({ deadline }: Attempt): void {
+  if (performance.now() > deadline)
+    throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
+}
+
+/**
+ * Collects the server's facts, and the preconditions of the whole transaction. The facts revoke the credentials of an
+ * earlier attempt, delete the declared values of a deleted object, store the new credentials, and count the token's
+ * use and the issuance.
+ */
+function buildHostChanges(
+  runtime: Runtime,
+  admitted: AdmittedRequest,
+  { decision, expects, grants, previous, replaceable }: Draft,
+  charged: IssuanceCharge,
+): HostChanges {
+  const { route } = admitted;
+  const isRefused = decision.refusal !== undefined;
+  // Public routes don't count against a token's use limit.
+  const use = runtime.buildTokenUse(route.isPublic ? undefined : admitted.token);
+  const superseded =
+    previous !== undefined && route.onRepeat === 'replay' && !isRefused
+      ? buildCredentialRevocationFacts(runtime, admitted.scope, previous.results)
+      : [];
+  const forgotten = isRefused ? [] : buildDeclaredValuesDeletion(runtime, admitted);
+  return {
+    facts: [...superseded, ...forgotten, ...grants.facts, ...use.facts, ...charged.facts],
+    expects: [...expects, ...replaceable, ...grants.expects, ...use.expects, ...charged.expects],
+    hasGrants: grants.facts.length > 0,
+    isRefused,
+    hasCheckedPasscode: grants.hasCheckedPasscode,
+    spendsTokenUse: use.facts.length > 0,
+  };
+}
+
+function countFacts({ facts, parentFacts }: EncodedDecision, hostChanges: HostChanges): number {
+  return (facts?.length ?? 0) + (parentFacts?.length ?? 0) + hostChanges.facts.length;
+}
+
+/** Ends the request's turn among conflicting ones, and notes the commit for the later steps. */
+function markCommitted(runtime: Runtime, { request, admitted, inFlight }: Attempt, hostChanges: HostChanges): void {
+  inFlight.retrier.endTurn();
+  runtime.deferredResponses.markCommitted(admitted.reads);
+  if (hostChanges.spendsTokenUse) runtime.chargedRequests.add(request);
+}
+
+/** Adds a login that has issued a token to the access inventory. */
+function recordLoginUse(runtime: Runtime, admitted: AdmittedRequest, { decision, grants }: Draft): void {
+  const token = grants.login?.issued;
+  if (token === undefined) return;
+  const use = describeLoginUse(runtime, admitted, decision, token);
+  if (use !== undefined) runtime.uses.record(use);
+}
+
+function buildCompletion({ decision, grants }: Draft, reply: Reply): Outcome {
+  return {
+    kind: 'completed',
+    leased: grants.lease,
+    revision: decision.revision,
+    reply: addCredentialsToReply(reply, grants),
+  };
 }
 
 /**
@@ -211,13 +293,11 @@ function isCheapToApply(decision: EncodedDecision, bytesPerItem: number): boolea
   return (decision.isCheapToApply ?? isPlainLogin) && bytesPerItem <= cheapTransactionBytesMax;
 }
 
-/** A decision that the server refuses after the handler has accepted it. */
-interface RefusedGrant {
-  readonly decision: EncodedDecision;
+/** The server's refusal of a decision that the handler has accepted. */
+interface GrantRefusal {
   readonly error: LockstepError;
   /** The server's part of a login's bookkeeping. */
   readonly bookkeeping: readonly FactRecord[];
-  readonly expects: readonly TransactionExpectation[];
 }
 
 /**
@@ -228,8 +308,10 @@ interface RefusedGrant {
 async function refuseGrant(
   runtime: LogWriter,
   { admitted, deadline }: Attempt,
-  { decision, error, bookkeeping, expects }: RefusedGrant,
+  draft: Draft,
+  { error, bookkeeping }: GrantRefusal,
 ): Promise<Outcome> {
+  const { decision } = draft;
   if (decision.login === undefined) throw error;
   const { restoredIndex, route, call } = admitted;
   // Clients repeat these logins by themselves, later or without the key, and need their credential for that.
@@ -240,6 +322,7 @@ async function refuseGrant(
     ...spent.map((fact) => ({ mount: call.mount.id, factVersion: call.factVersion, fact })),
     ...bookkeeping,
   ];
+  const expects = [...draft.expects, ...draft.grants.expects];
   const transaction = encodeTransaction({ expects, facts, idempotency: undefined, restoredIndex, decidedMs: call.now });
   const options = { allowedWhenDiskFull: route.allowedWhenDiskFull, skipsProposalWindow: true };
   const recorded = await runtime.record(transaction, deadline, options);
