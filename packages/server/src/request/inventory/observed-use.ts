@@ -1,3 +1,5 @@
+// Converts what a request did to a record of the access inventory (see features/access/inventory/feature.ts).
+// Reviewers read these records for 400 days, so a path that may hold a secret is cut to its folder.
 import type { IssuedToken } from '@lockstep/auth/token/facts.generated';
 import type { Capability } from '@lockstep/contract/engine';
 import type { SecretRevision } from '@lockstep/contract/secret-revision';
@@ -33,15 +35,35 @@ export interface ObservedUse {
   readonly roleVersion?: number | undefined;
 }
 
-/** Each pattern matches a folder below which a path holds a secret, or an ID that is used only once. */
+/**
+ * Each pattern matches a folder below which a path holds a secret, or an ID that is used only once. Only that folder is
+ * recorded. The examples show a path, and then what remains of it.
+ */
 const unrecordedNames: readonly RegExp[] = [
+  // The folder before the first segment that contains a token, also one with Vault's older `s.`, `b.` or `r.`:
+  // `transit/keys/hvs.CAESIJ0123456789abcdefgh/config` becomes `transit/keys/`.
   /^(?:.*?\/)??(?=[^/]*\b(?:hv[sbr]\.[\w-]{20}|[sbr]\.[A-Za-z0-9]{24}))/s,
+  // A token's private storage, except for the fixed path of a wrapped response:
+  // `cubbyhole/notes/today` becomes `cubbyhole/`.
   /^cubbyhole\/(?!response$)/,
+  // A token or an accessor in the URL, which may have any form:
+  // `auth/token/lookup-accessor/8cQ2` becomes `auth/token/lookup-accessor/`.
   /^auth\/token\/(?:lookup|renew|revoke)[^/]*\//,
+  // The last segment of a lease ID in the URL. The rest names the lease's mount and role:
+  // `sys/leases/renew/db/creds/app/8cQ2` becomes `sys/leases/renew/db/creds/app/`.
   /^sys\/(?:leases\/)?(?:renew|revoke)\/(?:.*\/)?/s,
+  // The ID of a remount, or of a node's invitation:
+  // `sys/remount/status/8cQ2` becomes `sys/remount/status/`.
   /^sys\/(?:remount\/status|cluster\/invites)\//,
+  // The folder before a serial number of at least 16 bytes, with colons or hyphens:
+  // `pki/cert/01:02:03:04:05:06:07:08:09:0a:0b:0c:0d:0e:0f:10` becomes `pki/cert/`.
   /^.*\/(?=(?:[0-9a-f]{2}[:-]){15})/is,
 ];
+
+/** `StoredUse.ttlSeconds` of a use that has issued no credential with a known lifetime. */
+const noCredentialTtlSeconds = 0;
+/** What `Exposure.findTtlSeconds` returns for a role that leaves the lifetime to its mount. */
+const inheritedTtlSeconds = 0;
 
 /** Converts a use to its record, which names the mount by its ID and so follows a remount. */
 export function toStoredUse(runtime: MountRouter, observed: ObservedUse): StoredUse {
@@ -49,13 +71,15 @@ export function toStoredUse(runtime: MountRouter, observed: ObservedUse): Stored
   const path = copyText(target.storedPath ?? target.path);
   const mount = findMountRecordByPath(getRoutingState(runtime, scope.mounts), path);
   const start = mount?.path.length ?? 0;
-  const ttlSeconds =
-    observed.isMissing === true || observed.revision !== undefined ? 0 : findIssuedTtlSeconds(runtime, observed, path);
+  // Neither a 404 nor the read of a KV version issues a credential.
+  const mayHaveIssued = observed.isMissing !== true && observed.revision === undefined;
+  const ttlSeconds = mayHaveIssued ? findIssuedTtlSeconds(runtime, observed, path) : undefined;
+  const isCanonicalSpelling = target.path === path || target.path === `${path}/`;
   const use: StoredUse = {
     namespace: scope.id,
     mount: mount?.id ?? '',
     path: path.slice(start),
-    spelling: target.path === path || target.path === `${path}/` ? '' : copyText(target.path.slice(start)),
+    spelling: isCanonicalSpelling ? '' : copyText(target.path.slice(start)),
     capability,
     detail: observed.detail ?? (mount !== undefined && getEngineKind(mount) === 'kv-v1' ? 'kv-v1' : ''),
     usedSudo: observed.usedSudo === true,
@@ -64,7 +88,7 @@ export function toStoredUse(runtime: MountRouter, observed: ObservedUse): Stored
     lastMs: Math.floor(observed.nowMs) + runtime.time.offsetMs,
     address: copyText(observed.address),
     revision: observed.revision,
-    ttlSeconds,
+    ttlSeconds: ttlSeconds ?? noCredentialTtlSeconds,
     isRewound: false,
     oldestWrittenMs: observed.revision?.writtenMs ?? 0,
   };
@@ -80,17 +104,21 @@ export function omitUnrecordedName(path: string): string {
 }
 
 /**
- * Returns the lifetime of the issued credential, or 0. It is read now, because the role may change while the credential
- * is valid.
+ * Returns the lifetime of the issued credential, if any. It is read now, because the role may change while the
+ * credential is valid.
  */
-function findIssuedTtlSeconds(runtime: MountRouter, { scope, capability }: ObservedUse, path: string): number {
+function findIssuedTtlSeconds(
+  runtime: MountRouter,
+  { scope, capability }: ObservedUse,
+  path: string,
+): number | undefined {
   const [exposed] = listUsedRoutes(runtime, { scope, path, capability }).map(findExposed);
-  if (typeof exposed !== 'object' || path.startsWith('auth/')) return 0;
+  if (typeof exposed !== 'object' || path.startsWith('auth/')) return undefined;
   const view = resolveMount(runtime, scope, 'read', path)?.view;
-  if (view === undefined) return 0;
+  if (view === undefined) return undefined;
   const state = ignoreConflicts(runtime.state(view.id), 'a use is recorded after its request is decided');
   const ttlSeconds = exposed.exposure.findTtlSeconds?.(state, exposed.name);
-  return ttlSeconds === 0 ? view.maxLeaseTtlSeconds : (ttlSeconds ?? 0);
+  return ttlSeconds === inheritedTtlSeconds ? view.maxLeaseTtlSeconds : ttlSeconds;
 }
 
 /** Returns a copy that does not keep a larger string in memory, such as a URL with its query. */

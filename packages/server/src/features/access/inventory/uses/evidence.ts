@@ -1,3 +1,17 @@
+// Says how far a report can trust the record of uses. "No recorded use" means "not used" only in a period for which
+// the record is complete.
+//
+// - A member's *progress* (`flushedMs`) is the time before which each use that it served is stored, or lies in a
+//   stored gap.
+// - A *gap* is a period in which uses may be missing, with a reason such as a crash or a full queue. It concerns the
+//   whole cluster, or one tenant. docs/reference/access-reports.md lists the reasons.
+// - The *coverage* is the replicated record of the start of recording, each member's progress, and the gaps of the
+//   whole cluster (`apply/inventory/coverage.ts`).
+// - The *evidence* is what a report states about its period: a start, and the gaps since. It combines the coverage,
+//   the tenant's stored gaps, and what the members could not store when the report asked them to flush.
+// - A *rollback* is a restore, a forced recovery or a promotion. It loses uses, and so adds a gap.
+// - A *rewind* sets the cluster time back, and loses no use. A stored time may then lie in the future, so it is
+//   corrected when it is read. Earlier times stay, because all older uses would otherwise look older than they are.
 import { rootNamespace } from '@lockstep/contract/ids';
 import { advanceCoverage, createGap, mergeGaps, readTenantGaps } from '../../../../apply/inventory/coverage.ts';
 import type { CoverageReported, Gap } from '../../../../apply/inventory/facts.generated.ts';
@@ -10,6 +24,13 @@ import type { UnsavedGap } from '../../../../request/inventory/use-queue.ts';
 import { getRewoundToMs, getUsesState } from './read-uses.ts';
 
 type Runtime = Pick<StateReader, 'state' | 'time' | 'rollback' | 'restoredMs'>;
+
+/** `UnsavedGap.tenant` of a gap that concerns every namespace. */
+const everyTenant = '';
+/** `Gap.node` of a gap that names no node. */
+const unnamedNode = '';
+/** A placeholder for the progress of a listed member. `advanceCoverage` replaces it with the stored progress. */
+const unreportedProgressMs = 0;
 
 /** The period that the record of uses covers. Times are in milliseconds since the Unix epoch. */
 export interface UseEvidence {
@@ -53,24 +74,33 @@ export function readEvidence(
 ): UseEvidence {
   const state = getUsesState(runtime);
   const history = describeHistory(runtime);
-  const listed = members.map(({ node, name }) => ({ node, name, flushedMs: 0 }));
-  // Include a rollback or a removal that no node has reported yet.
+  const tenant = getTenantId(scope);
+  const isRoot = tenant === rootNamespace;
+  const includesAllTenants = withDescendants && isRoot;
+
+  // The gaps of the whole cluster. Advancing the coverage adds a rollback or a removal that no node has reported yet.
+  const listed = members.map(({ node, name }) => ({ node, name, flushedMs: unreportedProgressMs }));
   const coverage = advanceCoverage(state, { ...history, progress: undefined, members: listed }, nowMs);
-  const own = getTenantId(scope);
-  const includesAll = withDescendants && own === rootNamespace;
-  const stored = (includesAll ? [own, allTenants] : [own]).flatMap((id) =>
+
+  // The stored gaps of single tenants.
+  const tenantGaps = (includesAllTenants ? [tenant, allTenants] : [tenant]).flatMap((id) =>
     readTenantGaps(state, id, history.rewoundToMs),
   );
-  const current = coverage.members.flatMap(({ node, name, flushedMs }) => {
+
+  // The gaps that are not stored: each member's own, or the time since its progress if it did not answer.
+  const isRelevant = (unsaved: UnsavedGap): boolean =>
+    includesAllTenants || unsaved.tenant === everyTenant || unsaved.tenant === tenant;
+  const memberGaps = coverage.members.flatMap(({ node, name, flushedMs }) => {
     const unsaved = members.find((member) => member.node === node)?.unsaved;
     if (unsaved === undefined) return [createGap('member-unavailable', flushedMs, nowMs, name)];
-    return unsaved.filter(({ tenant }) => includesAll || tenant === '' || tenant === own).map(({ gap }) => gap);
+    return unsaved.filter(isRelevant).map(({ gap }) => gap);
   });
+
   const startMs = Math.max(coverage.startMs, nowMs - useRetentionMs);
-  const gaps = [...coverage.gaps, ...stored, ...current]
+  const gaps = [...coverage.gaps, ...tenantGaps, ...memberGaps]
     .filter(({ toMs }) => toMs >= startMs)
     // Only the root namespace may learn the names of nodes.
-    .map((gap) => ({ ...gap, toMs: Math.min(gap.toMs, nowMs), node: own === rootNamespace ? gap.node : '' }));
+    .map((gap) => ({ ...gap, toMs: Math.min(gap.toMs, nowMs), node: isRoot ? gap.node : unnamedNode }));
   return { startMs, gaps: mergeGaps(gaps) };
 }
 
