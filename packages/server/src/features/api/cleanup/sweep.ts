@@ -1,3 +1,12 @@
+// One round of the leader's cleanup. Each step of a round has two phases:
+//
+// 1. Prepare. The step scans one page of the state, and writes nothing. All steps prepare concurrently.
+// 2. Commit. The step records the facts for that page. The steps commit one at a time.
+//
+// The phases are separate because the steps share records and cursors. The removal of a token queues its dependents
+// for another step, and the search for invalid tokens reads the cursor of the expiry scan. No step commits until all
+// have prepared, so none sees a part of this round's changes, and the work that one creates waits for the next round.
+// A step that fails in either phase stops no other, and a later round finds its work again.
 import { findInvalidatedTokens, type TokenSweepBatch, findExpiredTokens } from '@lockstep/auth/token/sweep-tokens';
 import { getTokenNamespace, readTokenRecord } from '@lockstep/auth/token/lookup';
 import { rootNamespace } from '@lockstep/contract/ids';
@@ -20,19 +29,27 @@ import { isConflict } from '../../../telemetry/job-failures.ts';
 /** Maximum number of tokens that one cleanup round checks for a revoked or expired ancestor. */
 const tokensScannedPerCleanupMax = 256;
 
+/** The position of a scan that has read no key yet. */
+const startOfScan = '';
+/** The values of `issuanceLimitSet` that remove a limit. */
+const noIssuanceLimit = { allowance: 0, untilMs: 0 } as const;
+
 type SweepRuntime = LogWriter & MountRouter & Pick<Runtime, 'jobFailures'>;
+/** The number of storage keys that a step or a round has cleaned up, and whether more work is waiting. */
 type Swept = { readonly keys: number; readonly isMore: boolean };
-/** Records what a step of the round has found. */
+/** The second phase of a step. It records what the first has found, and then advances the step's cursor. */
 type Commit = () => Promise<Swept>;
 
 interface Round {
   readonly runtime: SweepRuntime;
   readonly cursor: SweepCursor;
+  /** The round's cluster time, and the creation time before which tokens must stay. */
   readonly range: { readonly nowMs: number; readonly createdFromMs: number };
   readonly context: BatchContext;
   readonly onRemoved: RemovalListener | undefined;
 }
 
+/** The steps of a round, in the order of their commits. `job` names a step in the report of its failure. */
 const steps: readonly (readonly [job: string, prepare: (round: Round) => Promise<Commit>])[] = [
   ['the removal of idempotency records', prepareIdempotencyRecords],
   ['the removal of expired tokens', prepareExpiredTokens],
@@ -46,12 +63,12 @@ export function newSweepCursor(): SweepCursor {
   return {
     restoredIndex: 0,
     createdFromMs: 0,
-    expired: '',
-    allTokens: '',
+    expired: startOfScan,
+    allTokens: startOfScan,
     dependents: undefined,
     closing: new Map(),
     moved: new Map(),
-    namespaces: '',
+    namespaces: startOfScan,
   };
 }
 
@@ -73,19 +90,28 @@ export async function sweepExpiredRecords(
   const { restoredIndex } = runtime;
   // Removing a token revokes its leases, so a token that may have lost a renewal must stay.
   const createdFromMs = getPausedPromotionMs(runtime);
+  // A restore, or the end of a pause, can put work before the positions that the scans have reached.
   if (cursor.restoredIndex !== restoredIndex || cursor.createdFromMs !== createdFromMs)
     Object.assign(cursor, newSweepCursor(), { restoredIndex, createdFromMs });
   const context = { decidedMs: now, deadline };
   const round = { runtime, cursor, range: { nowMs: now, createdFromMs }, context, onRemoved };
-  const prepared = steps.map(([job, prepare]) => ({ job, commit: prepare(round) }));
-  await Promise.allSettled(prepared.map(({ commit }) => commit));
+
+  // Prepare. A step's error stays in its promise until the loop below reports it under the step's name.
+  const prepared = steps.map(([job, prepare]) => ({ job, preparation: prepare(round) }));
+  await Promise.allSettled(prepared.map(({ preparation }) => preparation));
+
+  // Commit.
   let keys = 0;
   let isMore = false;
-  for (const { job, commit } of prepared) {
-    const swept = await runtime.jobFailures.attempt(job, async () => await (await commit)());
+  for (const { job, preparation } of prepared) {
+    const swept = await runtime.jobFailures.attempt(job, async () => {
+      const commit = await preparation;
+      return await commit();
+    });
     keys += swept?.keys ?? 0;
     isMore ||= swept?.isMore === true;
   }
+
   const record = (batches: readonly ConditionalBatch[]): Promise<number> => recordBatches(round, batches);
   const namespaceKeys = await sweepNamespaces(runtime, { cursor, now, record });
   // Request another round if this one cleaned up a mount or a namespace, because its next step may now be possible.
@@ -158,7 +184,7 @@ async function prepareIssuanceLimits(round: Round): Promise<Commit> {
   const lapsed = await listLapsedIssuanceLimits(runtime.state(internalMountId), range.nowMs, keysPerExpirySweepMax);
   const batches = lapsed.map(
     ({ group, key, version }): ConditionalBatch => ({
-      facts: [toHostFactRecord(runtime, { type: 'issuanceLimitSet', group, allowance: 0, untilMs: 0 })],
+      facts: [toHostFactRecord(runtime, { type: 'issuanceLimitSet', group, ...noIssuanceLimit })],
       expects: [{ kind: 'unchanged', mount: internalMountId, key, version }],
       keys: 1,
     }),
