@@ -1,4 +1,9 @@
-// A credential that is issued under an access grant has a link to it. See docs/design/access-grants.md.
+// A credential that is issued under an access grant has a link to it.
+// server/src/features/access/access-grants/feature.ts defines the terms.
+//
+// A request gets a link to each access grant that adds a rule for its path or an equivalent one. If a policy's template
+// changes the rule, it gets links to all. A link is valid only while its access grant applies. It has the expiry, with
+// which `capTtlByAccessGrants` limits lifetimes.
 import { getLogTimeMs } from './cluster-time.ts';
 import type { Call } from './engine.ts';
 import { LockstepError } from './errors.ts';

@@ -1,5 +1,10 @@
-// The nodes and edges of the access graph, which `features/access/inventory/graph` searches.
-// See docs/design/access-inventory.md.
+// The nodes and edges of the access graph, which `features/access/inventory/graph` reads from each feature's `edges`.
+//
+// - `logs-in-as` leads from a service or host group to its role, and from a host, service, user or AppRole to its
+//   entity.
+// - `member-of` leads from a host to its host group.
+// - `runs` leads from a host group to its services.
+// - `depends-on` leads from a service, owner, host or setting to what it needs.
 import type { Capability } from '@lockstep/contract/engine';
 import type { Requester } from './nested-requests.ts';
 import type { EngineRunner } from './runtime-interfaces.ts';

@@ -1,4 +1,4 @@
-// The stored access rules and requests. See docs/design/access-grants.md.
+// The stored access rules and requests. See server/src/features/access/access-grants/feature.ts.
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type AccessRequest,

@@ -9,7 +9,7 @@ export const gapsMax = 64;
 
 type PointState = Pick<ReadableState, 'get' | 'rewoundMs'>;
 
-/** Why uses may be missing. docs/design/access-inventory.md explains each reason. */
+/** Why uses may be missing. docs/reference/access-reports.md explains each reason. */
 export type GapReason =
   | 'before-record'
   | 'unclean-stop'

@@ -4,7 +4,7 @@ import type { FactRecord } from '../transaction.ts';
 import { applyUsesFact } from './apply.ts';
 import { type UsesFact, usesFacts } from './facts.generated.ts';
 
-/** Stores who used which path. It has no routes; see docs/design/access-inventory.md. */
+/** Stores who used which path. It has no routes; see features/access/inventory/feature.ts. */
 export const usesEngine: Engine = defineEngine({
   kind: 'uses',
   description: 'the record of uses',

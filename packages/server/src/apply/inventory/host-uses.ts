@@ -1,5 +1,14 @@
-// A host and its services have about 60 uses. One record holds them all, so that a host's start writes one key.
-// Each use is stored either in its host's record or under a key of its own, and never in both.
+// Most uses have a key of their own, below their path, and an entry in their caller's index. A host with ten services
+// has 11 callers and about 60 uses, which would take 140 keys. One record therefore holds the uses of a host and of its
+// services, so that a host's start writes one key. For a service that runs as a CI job or a pod, the job's subject or
+// the pod's service account takes the host's place.
+//
+// Each use is stored either in its host's record or under a key of its own, and never in both. The reports give the
+// same answers for both. A use gets a key of its own if it had one before fact version 14, lies in another namespace,
+// is merged, or does not fit the host's record.
+//
+// Each new use rewrites its host's whole record, which limits the hosts in one log entry. The records have no index by
+// path, so a search for a path reads each one in the namespace.
 import { hostGroupRolePrefix, serviceRolePrefix } from '@lockstep/service/names';
 import { hostUsesCodec, type StoredUse, type UseCaller, type UseLimits } from './facts.generated.ts';
 import { hostUsesPrefix, isSameUse, useKey } from './keys.ts';

@@ -1,5 +1,16 @@
 // Decides whether an access grant still applies. Nothing waits for the leader to record its end.
-// See docs/design/access-grants.md.
+// features/access/access-grants/feature.ts defines the terms.
+//
+// `findEndReason` checks these conditions. One that has failed can never hold again:
+// - The access grant has not expired. The expiry is a log time, which nothing sets back.
+// - It is newer than the last rollback. A marker that is written once dates it.
+// - Neither party is contained. A release allows only newer links.
+// - The requester is not merged or disabled. Merges are counted, and disabling deletes the marker.
+// - The rule still has her entry. A new entry has another ID.
+// - She is in that entry's group. Only memberships older than the marker count.
+//
+// The reads and the expiry become expectations, so no write commits after the end. An access grant that expires within
+// a delayed clock step does not apply. `resolvePermissions` ignores access grants unless its caller supplies them.
 import {
   openAccessRequestPrefix,
   readAccessRequest,

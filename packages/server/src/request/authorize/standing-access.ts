@@ -1,5 +1,11 @@
-// Temporary access obtains only the listed kinds of credential.
-// See "Other credentials" in docs/design/access-grants.md.
+// Temporary access obtains only the kinds of credential that end with an access grant. Every other route that issues
+// one must pass `requireStandingAccess`. Reports and `sys/capabilities` still show that access.
+//
+// - A route's `issues` and `exposes` are compared with `allowedKinds`. A new kind, an undeclared route, a plugin and a
+//   forwarded mount other than KV need standing access.
+// - The mount option `allow_temporary_access` exempts AWS and plugins. Their leases end with the access grant, but a
+//   login with their credentials does not.
+// - A login with a linked JWT is not forwarded.
 import { getTokenLinks } from '@lockstep/auth/token/links';
 import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { temporaryAccessOption } from '@lockstep/contract/temporary-access';

@@ -1,4 +1,27 @@
-// START HERE: temporary memberships of groups. docs/design/access-grants.md explains the mechanism.
+// Temporary access. A person requests a membership of an internal group, and loses it, with the credentials that it
+// gave her, when it expires.
+//
+// - An *access rule* says who may request a group, who approves, and who may take it without approval in an emergency.
+// - A *request* is the record of one such membership, from its creation to its end. Its *parties* are the requester and
+//   the approver.
+// - An *access grant* is a request that has started. All other access is *standing access*.
+// - A *link* names something from which a credential derives (docs/design/containment.md).
+//
+// Invariants:
+// - Each API request decides whether an access grant still applies, so no other feature has to end one. An end is
+//   final. `request/access-grants/access-grants.ts` lists the conditions.
+// - No write that an access grant allowed commits after its end.
+// - A credential that is issued under an access grant links to it, and is valid only while the access grant applies. A
+//   route that issues any other credential needs standing access (`request/authorize/standing-access.ts`).
+// - The leader records each end, and revokes the linked credentials until a scan has no failure. A restore repeats the
+//   scan.
+//
+// See also:
+// - Server: `request/access-grants` and `features/access/inventory/reports/access-rules.ts`. The records are in
+//   `auth/src/identity/access-grants`.
+// - CLI: `cli/src/access/reports`.
+// - Tests: `test/integration/access/access-grants`.
+// - Guide: docs/access/temporary-access.md and docs/reference/temporary-access.md.
 import { type IdentityFact, identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 import type { Feature } from '../../feature.ts';

@@ -1,5 +1,21 @@
-// Lists what a contained principal has used. The lists come from the record of uses at each request, and nothing is
-// stored.
+// Lists what a contained principal has used. Each status request asks all members to store their uses, and then
+// computes the lists from that record. Nothing is stored, and replacing a secret does not remove its item.
+//
+// The declaration of a use's route (`contract/src/inventory.ts`) selects the list:
+// - Replace: reads of secrets, static accounts and keys. An item shows when a KV secret was last written, or how to
+//   rotate an account.
+// - Valid elsewhere: credentials that Lockstep cannot revoke, such as SVIDs. An item shows the latest expiry, from the
+//   lifetime that each use has recorded.
+// - Review: changes, undeclared routes, plugins and forwarded mounts. An item shows the place of a written service.
+//
+// A use that cannot be listed is reported as a gap:
+// - The record has a gap between the principal's creation and its block, or its uses have expired.
+// - The mount or namespace is deleted, or the reads were recorded only by folder.
+// - A linked caller belongs to a namespace outside the containment's. The status names neither that namespace nor the
+//   paths.
+// - The principal has no entity, such as a certificate that a root token requested.
+// - The lists have `exposuresMax` items, or the search has used half of the request's remaining time. Tenants take
+//   turns, as for access reports.
 import type { Containment } from '@lockstep/auth/token/facts.generated';
 import type { ExposedItem } from '@lockstep/reports/containment-reports';
 import type { Call } from '@lockstep/contract/engine';

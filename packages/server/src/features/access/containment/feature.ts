@@ -1,3 +1,39 @@
+// Ends everything that derives from a stolen or departed principal, and lists what that principal has used. Revoking
+// its token is not enough, because a thief can create further tokens, secret IDs and certificates.
+//
+// - A *principal* is an entity, a login name, a token, a secret ID or a certificate. An entity's principals include its
+//   aliases and merged IDs.
+// - Each credential has a list of *links* to the principals from which it derives.
+// - A *block* refuses the links to one principal. A *containment* is a set of blocks with a status.
+// - A *release* allows the links that are newer than itself.
+// - A *retirement* is a block without a status or event, for a removed host, user, member or service (`retire.ts`).
+//
+// A containment makes three promises:
+//
+// 1. Block (`contain.ts`). Once the request returns, no node accepts a credential that links to the principal.
+//    Restores, rewinds and releases do not change that. One transaction stores all blocks. `token-alive` checks a
+//    stored token's links when a transaction is applied. Logins, batch tokens, minting and ACME read the blocks as
+//    expectations. So nothing that derives from a blocked principal commits after the block.
+// 2. Revoke (`scanner.ts`). The state changes from `ending` to `contained` when every stored credential with such a
+//    link is revoked.
+// 3. Report (`exposures.ts`). The status lists the recorded uses of the linked callers, and the gaps in that record. It
+//    never says that the incident is over.
+//
+// No server can know that nothing of a thief works anywhere. An escape without a link is therefore a limit, unless it
+// contradicts a promise. docs/reference/containment.md lists the limits.
+//
+// Blocks survive a restore, because the leader copies them to the snapshot, which also repeats their scans. Releases
+// and uses after the snapshot are lost, and the status reports that period as a gap. A promotion loses a block that the
+// standby region had not confirmed, until `lockstep region failback`. A failback also imports the lost certificates,
+// and revokes each in the same transaction if a block refuses one of its links or its access grant has ended.
+//
+// See also:
+// - Server: `features/access/inventory` has the uses. The links are in `contract/src/provenance.ts`, and the blocks in
+//   `auth/src/token/containment`.
+// - CLI: `cli/src/access/contain`.
+// - Tests: `test/integration/access/containment`.
+// - Guide: docs/access/leaked-token.md, docs/access/stolen-host.md and docs/access/departed-colleague.md.
+// - Design: docs/design/containment.md says how the packages pass on links, and what causes a retirement.
 import { Gauge, type Registry } from 'prom-client';
 import { ContainmentScanner } from './scanner.ts';
 import type { FactRecord } from '../../../apply/transaction.ts';

@@ -1,4 +1,10 @@
-// Selects the recorded callers that may derive from a contained principal. See "Report" in docs/design/containment.md.
+// Selects the recorded callers that may derive from a contained principal. A caller names entities and not credentials,
+// so this selects more callers than the block refuses:
+//
+// - every caller that has, or derives from, the principal's entity or the holder of a contained credential;
+// - the callers of each former entity of a blocked login name or secret ID;
+// - the callers of each host that has enrolled itself through a blocked login name;
+// - for a token without an entity, the callers that derive from a token of its series.
 import type { Containment } from '@lockstep/auth/token/facts.generated';
 import { stampSecretIdAccessor } from '@lockstep/auth/token/links';
 import { NamespaceId } from '@lockstep/contract/ids';

@@ -1,3 +1,8 @@
+// A release needs the state `contained`, and `sudo` in the namespace that started the containment. The server does not
+// check that a password was replaced. The status names the logins, so that the CLI can ask.
+//
+// If a name matches two contained principals and one is then released, the release of the other needs its containment's
+// ID. A repeated request therefore releases only one.
 import { readBlocks } from '@lockstep/auth/token/containment/blocks';
 import { parseContainmentKey, readScan } from '@lockstep/auth/token/containment/records';
 import { isRetirement } from '@lockstep/auth/token/containment/retirements';

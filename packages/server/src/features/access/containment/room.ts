@@ -1,4 +1,6 @@
-// Limits the blocks of containments. See "Room" in docs/design/containment.md.
+// Limits the blocks of containments. Blocks count toward the limits of the containment's top-level namespace, so no
+// tenant can use an operator's room. When half of the room is used, the leader *archives* the containments that were
+// released over 32 days ago, and their blocks no longer count.
 import { counterKey, readContainmentCounter } from '@lockstep/auth/token/containment/records';
 import { retirementRetentionDays } from '@lockstep/auth/token/limits';
 import type { Call } from '@lockstep/contract/engine';

@@ -1,4 +1,4 @@
-// START HERE: the routes under `sys/containment`. docs/design/containment.md explains the mechanism.
+// The routes under `sys/containment`.
 import { parseContainmentKey } from '@lockstep/auth/token/containment/records';
 import { type Containment, type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { batchTokenLengthMax } from '@lockstep/auth/token/limits';

@@ -1,3 +1,9 @@
+// There is no index by link, so the leader scans all tokens, leases and stored credentials, and revokes the matches in
+// batches. A lease stays listed until its revocation has succeeded. Meanwhile the status says what the revocation waits
+// for, such as a database or `lockstep lease resume`.
+//
+// A credential that cannot be revoked keeps only its own containments unfinished. A mount that cannot be read keeps all
+// of them unfinished, but the scan still revokes the credentials of other mounts.
 import {
   containmentPrefix,
   endingIndexPrefix,

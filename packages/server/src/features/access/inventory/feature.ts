@@ -1,3 +1,37 @@
+// The access inventory answers who can use a path, who has used it, and what a change would break. Policies answer only
+// the first question, so the cluster keeps a replicated record of uses. The reports of `lockstep access` and the lists
+// of a containment rest on it.
+//
+// - A *caller* is what the tokens of one client share: the namespace, the entity, the login's mount and role, the
+//   token's policies, and the other entities from which the token derives. A caller outlives its tokens, and a workload
+//   on two hosts is two callers. Hosts that share one AppRole are one caller.
+// - A *use* is a caller, a capability and a path, with the last time and the client's address at that time. It names
+//   the mount by its ID, so it follows a remount. It keeps the client's spelling and the use of `sudo`, so a report can
+//   evaluate the real ACL again. Parameters and public routes are not recorded. A request to an engine counts if it
+//   succeeds, returns 404 or has an unknown outcome. Logins and subscriptions count too.
+// - A *gap* is a period in which uses may be missing. `uses/evidence.ts` defines it with the related terms.
+// - The *access graph* says who logs in as whom, and what depends on what. It is not stored (`graph/`).
+// - A *step* is one way to obtain the access of another principal (`reports/steps.ts`).
+//
+// Each thread queues the uses that it has not seen in ten minutes, and the node records them in batches every ten
+// seconds (`uses/`). A report (`reports/`) first asks all members to flush their queues. Sealing or stopping a node
+// flushes them too. Every six hours, the leader removes old uses, and those of deleted mounts and namespaces.
+//
+// Invariants:
+// - Each use is stored, or lies in a gap that the reports state. The one exception is an old primary region that keeps
+//   serving after a promotion. It is another cluster, and its later uses are unknown.
+// - No request waits for its use to be recorded.
+// - Times are exact to an hour. The version of a KV secret is exact: a use keeps the newest one that the caller has
+//   received, and a newer one is recorded at once. From fact version 15, the same holds for the creation time of the
+//   oldest one.
+// - A report changes nothing, and shows only what its client may see (`reports/visibility.ts`).
+//
+// See also:
+// - Server: `request/inventory` observes uses, and `apply/inventory` stores them. `reports/src/access-reports.ts`
+//   declares the JSON of the reports.
+// - CLI: `cli/src/access/reports`.
+// - Tests: `test/integration/access/inventory`.
+// - Guide: docs/access/review.md. docs/reference/access-reports.md has the bounds, the gaps and the omissions.
 import type { Feature, FeatureContext } from '../../feature.ts';
 import type { FlushMembers } from './uses/evidence.ts';
 import { UseSweeper } from './uses/use-sweeper.ts';

@@ -1,7 +1,16 @@
-// Revokes the tokens and leases that their sources no longer grant.
+// Revokes the tokens and leases that their sources no longer grant. A token's *sources* are the login from which it
+// derives, its token role and its parent (`request/sources/token-sources.ts`).
 //
-// Each request checks the sources of its token (`request/sources`), so this feature refuses nothing. It makes the end
-// permanent, and removes what exists in other systems, such as database users.
+// Each request checks the sources of its token, so this feature refuses nothing. It makes the end permanent, and
+// removes what exists in other systems, such as database users. Apply marks a namespace when one of its users or roles
+// changes, and the leader scans it. Two slower sweeps find the ends that mark no namespace.
+//
+// A revocation cannot be undone, so a lease stays if its path can be denied although nobody has withdrawn it.
+//
+// See also:
+// - Server: `request/sources` and `apply/source-changes.ts`. Auth methods implement `contract/src/login-source.ts`.
+// - Tests: `test/integration/access/sources`.
+// - Guide: "Sources" in docs/auth/tokens.md.
 import { expirySweepIntervalMs } from '../../../limits.ts';
 import type { Feature } from '../../feature.ts';
 import { ChangedSourceScanner } from './scan-changed-sources.ts';

@@ -1,4 +1,4 @@
-// START HERE: the routes under `sys/users`. A user is a login of `auth/userpass` with its entity.
+// The routes under `sys/users`. A user is a login of `auth/userpass` with its entity.
 import { type IdentityFact, identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { usernameField } from '@lockstep/auth/roles/username';
 import { defineRoutes } from '@lockstep/contract/built-in-route';

@@ -1,4 +1,4 @@
-// START HERE: the graph of who logs in as whom, and of what depends on what. `request/access-edges.ts` has its types.
+// The graph of who logs in as whom, and of what depends on what. `request/access-edges.ts` has its types.
 import { LockstepError } from '@lockstep/contract/errors';
 import { renewWorkBudget, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import {

@@ -1,4 +1,8 @@
-// What the reports need to know about access rules. See docs/design/access-grants.md.
+// What the reports need to know about the rules of temporary access (features/access/access-grants).
+//
+// Steps lead to a rule's group from its `requesters`, from `emergency` and from the rule's writers. A use does not
+// record its access grant, so `unused` omits the policies that a rule adds, and `tighten` refuses them. A containment
+// lists the principal's approvals and reviews.
 import { groupMembersPrefix } from '@lockstep/auth/identity/keys';
 import { readGroup } from '@lockstep/auth/identity/read-identity';
 import { scanAccessRules } from '../../../../request/access-grants/access-rules.ts';

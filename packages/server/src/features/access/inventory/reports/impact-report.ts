@@ -1,3 +1,7 @@
+// The report runs the real handlers of policies and identities over an overlay of the state. It derives the effects on
+// roles, mounts and secrets from their routes (`changes` and `uses`), and reports any other change as not evaluated. A
+// `depends-on` edge is evaluated like a use, and its failure passes to what depends on its source.
+// docs/reference/access-reports.md lists what the report misses.
 import { findAliasByName, readEntity } from '@lockstep/auth/identity/read-identity';
 import type { ImpactedUse, ImpactReport } from '@lockstep/reports/access-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';

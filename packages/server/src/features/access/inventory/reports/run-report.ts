@@ -1,3 +1,5 @@
+// A report evaluates the real ACL with a cache of its own. It yields every few milliseconds, so it is not a snapshot.
+// There is no stored index by policy, so a report decrypts each entity, caller and token of the namespace.
 import type { Evidence, Report } from '@lockstep/reports/access-reports';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';

@@ -1,5 +1,5 @@
-// Lists the steps by which one principal can obtain the access of another.
-// See docs/design/access-inventory.md#indirect-access.
+// Lists the steps by which one principal can obtain the access of another. An auth method adds its own in
+// `inventory.listRoleRequests`. docs/reference/access-reports.md lists the steps for users, and what they omit.
 import { readAccessRule } from '@lockstep/auth/identity/access-grants/records';
 import { readEnrollmentRule } from '@lockstep/auth/identity/hosts/records';
 import { findGroupByName, readGroup } from '@lockstep/auth/identity/read-identity';

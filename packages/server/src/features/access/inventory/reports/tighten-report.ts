@@ -1,3 +1,6 @@
+// `policy/src/tighten.ts` compares the policy with each policy that a token has, or can get by a login, together with
+// it. An unused rule that overrides a broader grant stays, without capabilities. The proposal is then evaluated against
+// every use, and against the needs of services and their owners.
 import type { TightenReport } from '@lockstep/reports/access-reports';
 import type { Capability } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';

@@ -1,3 +1,5 @@
+// The report omits the targets of the `depends-on` edges of services and hosts, and the policies that allow them. Each
+// route declares the objects that it `uses`. In a mount with an undeclared route, objects are "possibly used".
 import type { ObjectReference, Page, UnusedKind, UnusedObject, UnusedReport } from '@lockstep/reports/access-reports';
 import { defaultPolicyName } from '@lockstep/policy/built-in';
 import { hasPolicy, readPolicy } from '@lockstep/policy/read-policy';

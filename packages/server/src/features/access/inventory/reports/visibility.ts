@@ -1,3 +1,6 @@
+// A client without `sudo` sees the paths, entities, groups, roles and policies that it can read, and no credentials. A
+// hidden object is in no total, and gives the same error as a missing one. A step is shown only if its request and both
+// of its principals are.
 import type { ObjectReference } from '@lockstep/reports/access-reports';
 import type { Call, Capability } from '@lockstep/contract/engine';
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';

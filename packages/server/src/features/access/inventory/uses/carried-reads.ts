@@ -1,6 +1,16 @@
 // Whoever has read a KV secret also knows the values that a move or copy has put at other paths. A *carried* read is
 // a recorded read, applied to such a path. It shows who knows a value. It does not show that a policy or path is in
 // use, so the reports on impact and on unused access omit it.
+//
+// A use stays at the path that was requested. From fact version 15, a KV mount records the source of each move and
+// copy, and the creation time of the newest version that it took along (`engine-kv/src/copy-graph.ts`). A report
+// carries a read along those links, in both directions, to each existing secret that has had the oldest version that
+// the caller read. A patch counts as the version that it changed. If the version is unknown, the read follows every
+// link.
+//
+// The reports on a path and on a principal, and a containment, include carried reads. A report reads all links of each
+// mount that it needs. The links stay until the mount is deleted, because a deleted copy still connects its readers
+// with the other copies.
 import type { MountId } from '@lockstep/contract/ids';
 import type { SecretCopies } from '@lockstep/contract/inventory';
 import { mapYielding, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
