@@ -1,4 +1,4 @@
-// The replicated records of the cluster time: its gaps and its rewinds. See docs/design/time.md.
+// The replicated records of the cluster time: its gaps and its rewinds. See features/cluster/time/feature.ts.
 import { ignoredTimeGapMsMax, readTotalRewoundMs, totalRewoundStorageKey } from '@lockstep/contract/cluster-time';
 import { encodeCounter } from '@lockstep/contract/counter';
 import {

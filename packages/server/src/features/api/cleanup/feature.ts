@@ -1,3 +1,20 @@
+// Deletes the records that have ended: expired tokens and idempotency records, and the contents of disabled mounts and
+// deleted namespaces. A request ends any of these with a small write, and the leader removes the rest in *rounds*
+// (`sweep.ts`).
+//
+// An *issuance limit* caps the new tokens or leases of one group while their removal lags behind, so that the backlog
+// cannot grow without bound (`backpressure.ts`).
+//
+// Invariants:
+// - The leader deletes by recording facts, and a limited amount in each log entry. The cluster time decides what has
+//   expired.
+// - A round derives its work from the state. Its cursors are only in memory, and a new leader scans from the start.
+// - A step or a namespace that fails stops no other.
+//
+// See also:
+// - Server: `apply/idempotency.ts` and `apply/issuance-limits.ts`. `features/api/scheduler` revokes the leases.
+// - Tests: `test/integration/api/cleanup` and `test/integration/api/leases`.
+// - Guide: docs/operations/monitoring.md describes the issuance limits.
 import { ExpiryBackpressure } from './backpressure.ts';
 import type { Feature } from '../../feature.ts';
 import { expirySweepIntervalMs, expirySweepTimeoutMs } from '../../../limits.ts';

@@ -6,8 +6,11 @@
 // recorded. `apply` therefore marks hashes as unconfirmed before a write, and records them after it. A hash that is
 // unconfirmed or missing decides nothing, and the object's own value is compared instead (`Route.storedSecrets`).
 //
-// The client's side is `cli/config/cluster-file/write-only.ts`. `request/steps/commit` deletes the hashes with
-// their object.
+// See also:
+// - Server: `request/steps/commit` deletes the hashes with their object.
+// - CLI: `cli/src/config/cluster-file/write-only.ts`.
+// - Tests: `cli/src/config/cluster-file/write-only.slow.test.ts`.
+// - Guide: docs/operations/cluster-file.md.
 import type { Feature } from '../../feature.ts';
 import { restoreDeclaredValues } from './restore.ts';
 import { declaredValueRoutes } from './routes.ts';

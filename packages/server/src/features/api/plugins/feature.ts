@@ -1,4 +1,39 @@
-// Mounts Vault's and OpenBao's secret and auth plugins. See docs/design/plugins.md.
+// Mounts Vault's and OpenBao's secret and auth plugins.
+//
+// A plugin returns no decision. It writes its storage call by call, caches its configuration, and changes other systems
+// on its own timers. So it cannot be an engine, and the engine contract has nothing for it.
+//
+// - A plugin mount has the kind `plugin`, and names an entry of the *catalog*. Its engine (`apply/plugins`) applies
+//   facts. It has catch-all routes whose handlers refuse, so a report that simulates a request never reaches the
+//   plugin.
+// - An *instance* is the process that serves one mount.
+// - A *claim* records the node and the term of the leader that runs a mount's instance.
+//
+// Invariants:
+// - Each mount has one instance, on the leader, because copies of a plugin would race. It stops when its node is sealed
+//   or loses leadership, while a rollback pauses external changes, and when its namespace may no longer use the plugin.
+// - The leader claims a mount before an instance starts, and every storage write is a transaction that expects the
+//   claim to be unchanged. So once a successor has claimed the mount, no earlier instance can write, and the
+//   successor's state has all earlier writes.
+// - An instance is replaced after a write whose outcome is unknown, because that write could be applied after a later
+//   one.
+// - A call is sent again only if it is known to have had no effect (`forward-calls.ts`). `plugin-requests.ts` has the
+//   steps of a request.
+// - A plugin's write-ahead log entry stays until the credential has a lease (`wal-hold.ts`).
+//
+// Plugins are also an exception to these rules of ARCHITECTURE.md:
+// - The `rollback` request runs on a timer in the leader's memory. Missing one is harmless.
+// - A lease stores the plugin's response, and a token stores its login, because the plugin gets them back for a renewal
+//   or revocation. Both may hold secrets.
+// - A plugin's error messages and warnings reach the client and `lockstep lease stuck` unchanged. The audit log omits
+//   only the request's values, and only from errors.
+// - Any stored value may be a password, so every write waits for the standby region unless the mount waives that.
+//
+// See also:
+// - Server: `apply/plugins`. The package `plugin-host` speaks the protocol.
+// - CLI: `cli/src/api/plugin`.
+// - Tests: `test/integration/api/plugins`.
+// - Guide: docs/engines/plugins.md.
 import type { Engine, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { MountId } from '@lockstep/contract/ids';

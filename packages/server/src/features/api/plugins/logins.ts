@@ -1,3 +1,9 @@
+// A plugin's answer to a login becomes an ordinary `LoginGrant` on the node that received the request.
+//
+// For the lockout, the node first asks the plugin whom the login is for (`alias-lookahead`), and counts only the SDK's
+// error for invalid credentials. Some plugins answer that question by running the login, so a mount whose credentials
+// work only once needs `lockout_disable`. A failure counts even if its client has timed out or disconnected. Otherwise
+// a client could wait just long enough to see a success.
 import {
   buildFailedLoginRecord,
   everyFailureCounts,

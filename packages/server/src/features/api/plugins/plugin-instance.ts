@@ -1,3 +1,6 @@
+// Some plugins fail to revoke a credential that is already gone. Concurrent revocations of a lease therefore share one
+// call, and the instance remembers a success. If the instance stops before the lease's deletion is recorded, the next
+// instance calls the plugin again.
 import { randomUUID } from 'node:crypto';
 import { generateBatchTokenId } from '@lockstep/auth/token/batch-token';
 import { assert, errorTable, LockstepError } from '@lockstep/contract/errors';

@@ -1,3 +1,14 @@
+// A request to a plugin takes four steps:
+//
+// 1. The node that receives the request authenticates it, and checks that the caller may create or update the path. It
+//    then asks the plugin which of the two a write is, and checks that one.
+// 2. The node audits the request, spends a use of the token, and forwards the request to the leader. The plugin gets
+//    the token's accessor and a digest, never the token.
+// 3. The leader checks the token again, calls the plugin, and records the lease if there is one.
+// 4. The first node checks that the token and lease are still valid, and wraps and audits the response.
+//
+// A lost answer is an unknown outcome, even for a read, because a read can create a credential. No transaction covers a
+// whole request, so an idempotency key is refused.
 import type { Call, EncodedDecision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { mountDefaults } from '@lockstep/engine-system/facts';

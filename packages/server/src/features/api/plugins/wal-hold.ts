@@ -1,3 +1,21 @@
+// A built-in engine records a lease and then creates the credential. A plugin does the reverse, and relies on a
+// write-ahead log (WAL): its periodic `rollback` removes the credentials of the entries that remain. With the deletions
+// of those entries held back (see `WalHold`), each failure has this result:
+//
+// - The leader or the plugin dies before the lease is recorded. The entry remains, and the next instance rolls the
+//   credential back.
+// - The leader dies between the lease and the deletion. The client's outcome is unknown. The rollback removes the
+//   credential, and the lease's revocation finds nothing.
+// - The lease is refused, for example by a quota. The leader revokes the credential at once. If that fails, it records
+//   a lease that is already being revoked.
+// - The response is lost. The lease expires, or ends with its token.
+//
+// A request responds only after its deletions are recorded, because a rollback would otherwise remove a credential that
+// is in use.
+//
+// A credential without a lease remains possible if the plugin writes no WAL entry, if it completes a call after
+// `pluginCallTimeoutMs`, or if it hangs for more than `deletionHoldMs` after its deletion while another request
+// finishes. Without that last bound, one hung request would delay all others.
 import { LockstepError } from '@lockstep/contract/errors';
 
 /** Maximum WAL deletions that one instance holds back. Further deletions fail. */

@@ -1,3 +1,12 @@
+// Reports on the contents of all mounts, as gauges and lists: counts of leases and tokens, overdue work, secrets that
+// are due for rotation, and mounts that need an operator. It stores nothing.
+//
+// Only the leader reports the counts and the overdue work, because dashboards sum over all nodes.
+//
+// See also:
+// - CLI: `cli/src/cluster/doctor`.
+// - Tests: `test/integration/node/telemetry`.
+// - Guide: docs/operations/monitoring.md.
 import type { Feature } from '../../feature.ts';
 import { isUnsealedLeader } from '../../../background/leader-tasks.ts';
 import { registerCircuitBreakerGauge, registerMountGauges } from './mount-gauges.ts';

@@ -1,3 +1,23 @@
+// Manages the audit devices, and searches their logs. Each node writes its own requests to its own devices, so no node
+// has the whole log.
+//
+// A *device* is a destination for audit lines. It comes from a node's configuration, or from `sys/audit` for all nodes.
+// Each line includes the hash of the previous one. A device's *head* is the hash of its latest line. Each node records
+// its heads in the Raft log, so that `lockstep audit verify` detects a truncated or rewritten file.
+//
+// Invariants:
+// - If no device accepts the request line, the request fails with `unavailable`. If none accepts the response line, it
+//   fails with `internal`, because it may have taken effect. A blocked device counts as failed after five seconds.
+// - A token holder cannot make a node write arbitrary files, or send audit data to arbitrary hosts. The node's
+//   configuration must allow the device.
+// - Outside the root namespace, a search returns only the requests of that namespace and its descendants.
+//
+// See also:
+// - Server: `request/audit` builds the lines, and the package `audit` writes them.
+// - CLI: `cli/src/cluster/audit`.
+// - Tests: `test/integration/cluster/audit`.
+// - Guide: docs/operations/audit.md.
+// - Design: "audit" in docs/design/invariants.md has the invariants of the lines and files.
 import { randomUUID } from 'node:crypto';
 import { type AuditChainHeadPublisherOptions, AuditChainHeadPublisher } from './head-publisher.ts';
 import type { Feature } from '../../feature.ts';

@@ -1,3 +1,24 @@
+// Adds, promotes and removes the nodes of a cluster, and finishes upgrades.
+//
+// - A *member* is a voter, or a *learner*, which receives the log but does not vote.
+// - An *invitation* lets one node join. The *join token* carries its secret to that node. With `auto-join/`, a node
+//   derives its invitation from a secret in its configuration.
+// - The *cluster CA* signs the certificates by which clients verify the nodes.
+//
+// Invariants:
+// - An invitation admits one node, and ends with the token that created it. The log records it as used before the
+//   membership changes.
+// - A node joins as a learner, and becomes a voter only after it has proven that it has the cluster's keys.
+// - A node's ID is never reused.
+// - A restore keeps the members, their roles and the cluster CA (`membership-carryover.ts`).
+//
+// See also:
+// - Server: `node/bootstrap` is the side of the joining node, and `node/tls` renews the certificates. The package
+//   `core` changes the membership.
+// - CLI: `cli/src/cluster/members` and `cli/src/cluster/upgrade`.
+// - Tests: `test/integration/cluster/members` and `test/integration/cluster/upgrade`.
+// - Guide: docs/operations/membership.md and docs/operations/upgrade.md.
+// - Design: docs/design/consensus.md.
 import type { Carryover } from '../../../request/record-rules.ts';
 import type { Feature } from '../../feature.ts';
 import { MembershipPreserver } from './membership-carryover.ts';

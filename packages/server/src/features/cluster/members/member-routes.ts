@@ -1,4 +1,4 @@
-// START HERE: the routes under sys/cluster and their Vault-compatible equivalents.
+// The routes under sys/cluster and their Vault-compatible equivalents.
 import { aliasField } from '@lockstep/contract/canonical';
 import { type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';

@@ -1,4 +1,4 @@
-// START HERE: the routes under sys/regions. Autopilot carries out a switch; see core/src/regions/switch-step.ts.
+// The routes under sys/regions. Autopilot carries out a switch; see core/src/regions/switch-step.ts.
 import { type Call, createRouteFactory, type Engine } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, refuseNull, textField } from '@lockstep/contract/fields';
