@@ -125,6 +125,15 @@ export const tidyRules: readonly TidyRule[] = [
       return banned === undefined ? [] : [{ line: 1, what: `"${banned}" is too generic` }];
     },
   },
+  {
+    name: 'feature-comment',
+    because:
+      "a reader starts at feature.ts: open it with the problem, the terms, the invariants and the feature's folders",
+    check: ({ path, text }) => {
+      const isFeature = /^packages\/server\/src\/features\/.+\/feature\.ts$/.test(path);
+      return isFeature && !text.startsWith('// ') ? [{ line: 1, what: 'no opening comment' }] : [];
+    },
+  },
   createSearchRule({
     name: 'long-line',
     because: `a diff hides the end of a line of over ${lineLengthMax} characters: split the string or the expression`,

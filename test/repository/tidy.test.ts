@@ -102,6 +102,7 @@ describe('rule detection', () => {
     ['file-name', 'packages/seal/src/data.ts', ''],
     ['peer-certificate', source, 'socket.getPeerX509Certificate();'],
     ['file-name', 'packages/seal/src/LeaseExpiry.ts', ''],
+    ['feature-comment', 'packages/server/src/features/api/a/feature.ts', 'export const a = 1;\n// Too late.'],
     ['long-line', source, 'a'.repeat(201)],
     ['wide-table', source, `// biome-ignore format: a table\nconst rows = [\n  1,\n\n  ${'2'.repeat(119)}\n];`],
     ['key-parsing', source, "import { createPrivateKey as parse } from 'node:crypto';"],
