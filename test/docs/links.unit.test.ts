@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { copyDocs } from '../../scripts/package/copy-docs.ts';
-import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
+import { isTestFile, listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
 
 const readProse = (file: string): string => readFileSync(file, 'utf8').replaceAll(/^ *```.*?^ *```$/gms, '');
 
@@ -62,4 +62,14 @@ test('a missing file, image or heading is a dead link', () => {
   const heading = '# 1. The `run` command\n';
   writeFileSync(join(folder.path, 'a.md'), `${heading}${heading}\`\`\`sh\n# comment\n\`\`\`\n${live} ${dead}`);
   expect(listDeadLinks(folder.path, ['a.md'])).toEqual(['a.md: b.md', 'a.md: a.md#comment', 'a.md: c.png']);
+});
+
+test("each path that a comment names from the repository's root exists", () => {
+  const sources = listFilesByExtension(['.ts', '.tsx'], ['packages']).filter((file) => !isTestFile(file));
+  const dead = sources.flatMap((file) => {
+    const comments = readFileSync(join(repositoryRoot, file), 'utf8').match(/^\s*(?:\/\/|\/?\*).*/gm) ?? [];
+    const paths = comments.join('\n').match(/(?<![\w./-])(?:docs|packages|test)\/[\w./-]*\w(?![\w/*{-])/g) ?? [];
+    return paths.filter((path) => !existsSync(join(repositoryRoot, path))).map((path) => `${file}: ${path}`);
+  });
+  expect(dead).toEqual([]);
 });
