@@ -6,8 +6,8 @@ import type { UseLimits } from './facts.generated.ts';
 export const usePools = { mounted: 0, builtIn: 1, missing: 2, event: 3, login: 4, folder: 5, mount: 6 } as const;
 
 export const useLimits: UseLimits = {
-  // Maximum uses of one caller in each of `usePools`. Hosts that share an AppRole are one caller, with a login per
-  // secret ID.
+  // Maximum uses of one caller in each of `usePools`. Machines that share an AppRole are one caller, with a login
+  // per secret ID.
   poolSizes: [1_000, 1_000, 200, 200, 20_000, 200, 100_000],
   // A share is the storage budget of the root namespace, or of all others together. A unit is about 400 bytes on disk.
   shareUnits: 1_000_000,

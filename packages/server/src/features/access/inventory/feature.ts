@@ -4,7 +4,7 @@
 //
 // - A *caller* is what the tokens of one client share: the namespace, the entity, the login's mount and role, the
 //   token's policies, and the other entities from which the token derives. A caller outlives its tokens, and a workload
-//   on two hosts is two callers. Hosts that share one AppRole are one caller.
+//   on two enrolled hosts is two callers. Machines that share one login and its entity are one caller.
 // - A *use* is a caller, a capability and a path, with the last time and the client's address at that time. It names
 //   the mount by its ID, so it follows a remount. It keeps the client's spelling and the use of `sudo`, so a report can
 //   evaluate the real ACL again. Parameters and public routes are not recorded. A request to an engine counts if it
@@ -22,13 +22,13 @@
 //   serving after a promotion. It is another cluster, and its later uses are unknown.
 // - No request waits for its use to be recorded.
 // - Times are exact to an hour. The version of a KV secret is exact: a use keeps the newest one that the caller has
-//   received, and a newer one is recorded at once. From fact version 15, the same holds for the creation time of the
-//   oldest one.
+//   received, and a newer one is recorded at once. From fact version 15, a use also keeps the exact creation time of
+//   the oldest version that the caller has received.
 // - A report changes nothing, and shows only what its client may see (`reports/visibility.ts`).
 //
 // See also:
-// - Server: `request/inventory` observes uses, and `apply/inventory` stores them. `reports/src/access-reports.ts`
-//   declares the JSON of the reports.
+// - Server: `request/inventory` observes uses, and `apply/inventory` stores them.
+// - JSON of the reports: `packages/reports/src/access-reports.ts`. Console: `packages/console/src/pages/inventory`.
 // - CLI: `cli/src/access/reports`.
 // - Tests: `test/integration/access/inventory`.
 // - Guide: docs/access/review.md. docs/reference/access-reports.md has the bounds, the gaps and the omissions.

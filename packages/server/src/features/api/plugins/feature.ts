@@ -11,7 +11,9 @@
 //
 // Invariants:
 // - Each mount has one instance, on the leader, because copies of a plugin would race. It stops when its node is sealed
-//   or loses leadership, while a rollback pauses external changes, and when its namespace may no longer use the plugin.
+//   or loses leadership, while a restore, recovery or promotion pauses external changes, and while the mount awaits its
+//   take-over. If the mount is disabled, or its namespace is locked, being deleted or may no longer use the plugin, it
+//   runs only for revocations.
 // - The leader claims a mount before an instance starts, and every storage write is a transaction that expects the
 //   claim to be unchanged. So once a successor has claimed the mount, no earlier instance can write, and the
 //   successor's state has all earlier writes.
@@ -21,7 +23,7 @@
 //   steps of a request.
 // - A plugin's write-ahead log entry stays until the credential has a lease (`wal-hold.ts`).
 //
-// Plugins are also an exception to these rules of ARCHITECTURE.md:
+// Plugins also depart from ARCHITECTURE.md in these ways:
 // - The `rollback` request runs on a timer in the leader's memory. Missing one is harmless.
 // - A lease stores the plugin's response, and a token stores its login, because the plugin gets them back for a renewal
 //   or revocation. Both may hold secrets.

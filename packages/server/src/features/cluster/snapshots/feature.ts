@@ -18,13 +18,13 @@
 // Reads continue. A restore loses those writes anyway, but it must not lose a revocation among them.
 //
 // The rules apply if the snapshot has the cluster's token salt. That is also true of a cluster that has replaced a lost
-// one, although its ID differs. Any other cluster knows nothing about the snapshot's credentials, and only revokes the
-// tokens that `lockstep up` saved on nodes that are not its members. If only key shares decrypt the snapshot, the
-// leader cannot correct it.
+// one, although its ID differs. Any other cluster knows nothing about the snapshot's credentials, and only adds its own
+// blocks, and revokes the tokens that `lockstep up` saved on nodes that are not its members. If only key shares decrypt
+// the snapshot, the leader cannot correct it.
 //
 // See also:
 // - Server: `apply/state-machine.ts`. `features/api/leases` explains when a restore pauses the calls to other systems.
-// - CLI: `cli/src/cluster/snapshot`.
+// - CLI: `cli/src/cluster/snapshot`. It also has `backup` and `list`, with their tests.
 // - Tests: `test/integration/cluster/snapshots`.
 // - Guide: docs/operations/snapshots.md and docs/reference/snapshots.md.
 // - Design: docs/design/restores.md has the rules that each package must follow.

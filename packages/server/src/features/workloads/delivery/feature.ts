@@ -12,7 +12,8 @@
 //   nothing (`log-in-service.ts`).
 // - A *tag* names a version that the host has received. The host sends its tags, and the node omits those values.
 // - A *kept result* is an implied login or the admission of a read that a node reuses (`caches.ts`).
-// - A service is *deferred* if the response has no room for it. The host asks for it again.
+// - A service is *deferred* if the response has no room for it, or if it changes during each of three attempts to read
+//   it. The host asks for it again.
 //
 // # Invariants
 //
@@ -23,12 +24,12 @@
 // - A revocation or a lost permission takes effect in the next delivery. A kept result is used only while every key
 //   that it has read is unchanged, and no secret's value is kept.
 // - A tag grants nothing. The node checks the policy before it confirms the latest version.
-// - The response has only what the replicated state can answer, so a slow database delays no service.
+// - The response has only what the replicated state can answer, so a slow external database delays no service.
 // - Each write of a delivery describes a state, and commits by itself. A host can therefore repeat the request.
 // - The audit line names each read, and each sent or confirmed latest version counts as a use by the service.
 // - The work is bounded. A request names at most 32 services, and one service receives at most 4 MiB, in at most 65,536
-//   JSON values. Once the response has 128 reads, 1 MiB or 32 KiB of audit entries, further services are deferred. The
-//   handler yields between reads, and stops if the host has disconnected or its timeout has passed.
+//   JSON values. Once the response has 128 reads, 1 MiB of JSON, or 32 KiB of audit entries, further services are
+//   deferred. The handler yields between reads, and stops if the host has disconnected or its timeout has passed.
 //
 // # Where the code is
 //

@@ -11,13 +11,16 @@
 //   `hosts-GROUP`, which the server derives. A group exists while it has a host or a service.
 // - An *invitation* is a single-use wrapping token that contains a new host's secret ID. It lasts 15 minutes.
 // - An *enrollment rule* names a role of an `aws`, `jwt` or `cert` mount. Every machine that this role accepts may
-//   become a host of the rule's group without an invitation. The host's name comes from the machine's login.
+//   become a host of the rule's group without an invitation. The host's name comes from the machine's login. The
+//   rule's `max_hosts` limits the group, to 2,000 by default. Its `remove_after` is the silence after which a host is
+//   removed, or 0 for never. A rule cannot name the role of a service.
 // - A *report* is the agent's account of its services, which it sends each minute. A host is *silent* after three
 //   minutes without one, and after a restore or forced recovery until its next one. Its services then are not ready.
 // - A *retirement* is a block that refuses everything that derives from a secret ID: tokens, leases and certificates. A
-//   scan then revokes them. The retirement lasts 32 days, and survives a restore.
-// - A *containment* is an administrator's block on a host, or on a login from which it derives. It refuses the host's
-//   credentials, and reserves its name, until `lockstep contain release`.
+//   scan then revokes them. The retirement lasts at least 32 days, and survives a restore.
+// - A *containment* is an administrator's block on a host, or on a principal from which its secret ID derives. It
+//   refuses the host's credentials until `lockstep contain release`. A containment of the host itself also reserves its
+//   name.
 // - A *bar* keeps a name from enrolling itself.
 //
 // # Stages
@@ -61,8 +64,8 @@
 //
 // Inviting:
 //
-// - An invitation replaces only one of the same group with which nobody has logged in, and which is not contained. Any
-//   other host of that name must be removed first.
+// - An invitation replaces only one of the same group with which nobody has logged in, and which is not itself
+//   contained. Any other host of that name must be removed first.
 // - An expired host keeps its record and entity until an operator removes it, because whoever has logged in may be a
 //   thief whom the operator wants to contain.
 // - Neither a bar nor `max_hosts` limits an invitation.
@@ -76,8 +79,10 @@
 // - A machine enrolls again when its agent has no secret ID, as after a reboot, or the cluster refuses it. The host
 //   keeps its entity, with whatever an administrator has given it, unless the AppRole mount was replaced. Its earlier
 //   secret ID is retired, so the agent replaces the credentials of all workloads.
-// - A machine may enroll ten times at once, and then once in ten minutes. Each time stores a retirement, and a group
-//   that has used up its room for those gets no new host.
+// - A machine may enroll ten times at once, and then once in ten minutes.
+// - Each enrollment after the first stores a retirement, and a group may store only so many
+//   (docs/design/containment.md). At that limit, every enrollment is refused, also that of an existing host. So is an
+//   invitation, unless an operator of the root namespace has `sudo`.
 // - An enrollment undoes no decision of an administrator:
 //
 //     An administrator has                          The machine can enroll again
@@ -91,15 +96,17 @@
 // - A removal deletes the record, the report, the alias, the secret ID and the host's reports of trust bundles. It also
 //   deletes the entity, unless an administrator has given it another alias. The access inventory keeps its uses.
 // - An operator's removal bars the name if the host has enrolled itself, or its group has a rule. The bar applies in
-//   the whole namespace, and only `allow` in the group that first barred the name lifts it. No timer bars a name.
-// - A contained host that was invited cannot be removed before its release, because its name could then return in
-//   another group. A self-enrolled one can, so that its bar exists before the release.
+//   the whole namespace, and only `allow` in the group that first barred the name lifts it. A removal for silence, or
+//   the expiry of an invitation, bars no name.
+// - An invited host that is itself contained cannot be removed before its release, because its name could then return
+//   in another group. A self-enrolled one can, so that its bar exists before the release.
 // - Silence removes only self-enrolled hosts that are neither contained nor disabled, and only if the rule has
 //   `remove_after`. The cluster must have committed writes for the last ten minutes, so that an outage removes no host.
-//   While no host of the namespace reports, the silence must have lasted at least a day.
+//   While no host of the namespace reports, the silence must have lasted at least a day. A host also stays until it
+//   may again enroll ten times at once, which takes up to 100 minutes.
 //
 // A restore reverts the records of hosts, and a promotion of the standby region can lose the latest ones. A
-// self-enrolled machine then enrolls again.
+// self-enrolled machine then enrolls again. A removed host returns as `revoked`, and must be removed again.
 //
 // # Where the code is
 //

@@ -31,8 +31,9 @@
 // - A service's login leads to no entity that other roles share (`request/login/service-login.ts`).
 // - Deleting a service, or changing its place, ends its earlier tokens and SVIDs, even if the name is used again
 //   (`request/services/service-links.ts`).
-// - A KV write that would remove a field that a service requires is refused, unless it is forced or a rollback
-//   (`request/services/secret-consumers.ts`).
+// - A write of a KV version 2 secret that would remove a required field is refused if the service's owner may write the
+//   secret, and otherwise gets a warning. A forced write, a rollback and a secret with `lockstep_field_check=off` are
+//   exempt (`request/services/secret-consumers.ts`).
 // - The server parses a service's files with the agent's own code, so it accepts only what an agent can deliver.
 //
 // # Limits
@@ -51,7 +52,7 @@
 //   the owner's policies instead.
 // - Errors show an owner whether a mount exists, a check whether a peer exists, and a status who failed to log in to
 //   the service's role, and why.
-// - If a host group's policy is full, its agents poll the remaining secrets.
+// - If a host group's policy has no room for the event rules of all its secrets, its agents poll the rest.
 // - A containment lists the services that its principal wrote, and does not stop them.
 //
 // # Where the code is

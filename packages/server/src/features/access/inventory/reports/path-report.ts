@@ -119,7 +119,7 @@ async function addNotes(context: ReportContext, located: LocatedPath, shortPath:
   if (target === 'folder') notes.add(`${shortPath} is a folder. The report covers the paths below ${path}.`);
   if ((located.secret?.version ?? 0) > 1)
     notes.add(
-      'Hosts that share a login, such as an AppRole, are one caller. If one has read the current version, the others may still lack it.',
+      'Machines that share a login, such as an AppRole, are one caller. If one has read the current version, the others may still lack it.',
     );
   if (isPublic === true)
     notes.add('Anyone can use this path without a token. Of such requests, only logins are recorded.');
