@@ -66,6 +66,9 @@ catalogs:
     '@rgrove/parse-xml':
       specifier: 5.0.0
       version: 5.0.0
+    '@scure/base':
+      specifier: 2.5.1
+      version: 2.5.1
     '@types/dns-packet':
       specifier: 5.6.5
       version: 5.6.5
@@ -93,6 +96,9 @@ catalogs:
     croner:
       specifier: 11.2.3
       version: 11.2.3
+    diff:
+      specifier: 10.0.1
+      version: 10.0.1
     dns-packet:
       specifier: 5.6.1
       version: 5.6.1
@@ -496,6 +502,9 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 15.1.0
+      diff:
+        specifier: 'catalog:'
+        version: 10.0.1
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
@@ -850,6 +859,9 @@ importers:
 
   packages/otp:
     dependencies:
+      '@scure/base':
+        specifier: 'catalog:'
+        version: 2.5.1
       qr:
         specifier: 'catalog:'
         version: 0.7.3
@@ -2279,6 +2291,9 @@ packages:
   '@rolldown/pluginutils@1.1.2':
     resolution: {integrity: sha512-9r1cDtD0TxNBF9lVoW3Xj29xy+K+6581w4SN++wpqCDp+PG7i6hL1iU6H3pxy0ULkApALahn4s8uvN/AsKAIWA==}
 
+  '@scure/base@2.5.1':
+    resolution: {integrity: sha512-pi38Cjk4fPUzffos11L3gf7w5WQMcY1PUG96T7FNb7OOdUxpvJaKg/SCSU/O8xaDqoJdcfDj1w3bz75wYW6fqQ==}
+
   '@sindresorhus/is@4.6.0':
     resolution: {integrity: sha512-t09vSN3MdfsyCHoFcTRCH/iUtG7OJ0CsjzB8cjAmKc/va/kIgeDI/TxsigdncE/4be734m0cvIYwNaV4i2XqAw==}
     engines: {node: '>=10'}
@@ -2884,6 +2899,9 @@ packages:
   detect-libc@2.1.2:
     resolution: {integrity: sha512-Btj2BOOO83o3WyH59e8MgXsxEQVcarkUOpEYrubB0urwnN10yQ364rsiByU11nZlqWYZm05i/of7io4mzihBtQ==}
     engines: {node: '>=8'}
+
+  diff@10.0.1:
+    resolution: {integrity: sha512-fWUzbsVHDNoW/++dd0s3nrRiidk2uU12VJYV+km5D1KrDmYeBytG2aNcdHQqB/M2dHGBtrKAV2/sFVCvk1392w==}
 
   dns-packet@5.6.1:
     resolution: {integrity: sha512-l4gcSouhcgIKRvyy99RNVOgxXiicE+2jZoNmaNmZ6JXiGajBOJAesk1OBlJuM5k2c+eudGdLxDqXuPCKIj6kpw==}
@@ -5056,6 +5074,8 @@ snapshots:
 
   '@rolldown/pluginutils@1.1.2': {}
 
+  '@scure/base@2.5.1': {}
+
   '@sindresorhus/is@4.6.0': {}
 
   '@smithy/core@3.45.0':
@@ -5613,6 +5633,8 @@ snapshots:
   destroy@1.2.0: {}
 
   detect-libc@2.1.2: {}
+
+  diff@10.0.1: {}
 
   dns-packet@5.6.1:
     dependencies:

@@ -17,6 +17,7 @@ catalog:
   level: 10.0.0
   '@harperfast/rocksdb-js': 2.18.0
   commander: 15.1.0
+  diff: 10.0.1
   yaml: 2.9.1
   prom-client: 15.1.3
   pino: 10.4.0
@@ -42,6 +43,7 @@ catalog:
   shamir-secret-sharing: 0.0.4
   '@noble/curves': 2.5.2
   qr: 0.7.3
+  '@scure/base': 2.5.1
   '@bufbuild/cel': 0.6.2
   '@bufbuild/protobuf': 2.17.0
   '@peculiar/x509': 3.2.0

@@ -1,38 +1,22 @@
-const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
+import { base32nopad } from '@scure/base';
 
 /** Encodes base32 (RFC 4648 §6) without padding, as authenticator apps expect. */
 export function encodeBase32(bytes: Uint8Array): string {
-  let text = '';
-  let bits = 0;
-  let accumulator = 0;
-  for (const byte of bytes) {
-    accumulator = ((accumulator << 8) | byte) & 0xffff;
-    bits += 8;
-    for (; bits >= 5; bits -= 5) text += alphabet[(accumulator >> (bits - 5)) & 31];
-  }
-  return bits === 0 ? text : text + alphabet[(accumulator << (5 - bits)) & 31];
+  return base32nopad.encode(bytes);
 }
 
 /**
  * Decodes base32, tolerating lower case, spaces, dashes and padding in hand-typed keys. Returns undefined if invalid.
+ * Bits after the last whole byte are ignored, because a key may be a random string of any length (RFC 4648 §3.5).
  */
 export function decodeBase32(text: string): Buffer | undefined {
-  const normalized = text
+  const letters = text
     .toUpperCase()
     .replaceAll(/[\s-]/g, '')
     .replace(/(?<!=)=+$/, '');
-  const bytes: number[] = [];
-  let bits = 0;
-  let accumulator = 0;
-  for (const letter of normalized) {
-    const value = alphabet.indexOf(letter);
-    if (value < 0) return undefined;
-    accumulator = ((accumulator << 5) | value) & 0xfff;
-    bits += 5;
-    if (bits >= 8) {
-      bits -= 8;
-      bytes.push((accumulator >> bits) & 0xff);
-    }
-  }
-  return Buffer.from(bytes);
+  if (/[^A-Z2-7]/.test(letters)) return undefined;
+  // The library refuses unused bits that are not zero. A whole group of eight letters has no unused bits.
+  const wholeGroups = letters.padEnd(Math.ceil(letters.length / 8) * 8, 'A');
+  const byteCount = Math.floor((letters.length * 5) / 8);
+  return Buffer.from(base32nopad.decode(wholeGroups).subarray(0, byteCount));
 }

@@ -1,7 +1,8 @@
 import type { Json } from '@lockstep/client/client';
+import { diffArrays } from 'diff';
 import { formatValue, replaceControlCharacters } from '../../program/output.ts';
 
-/** Maximum combined line count for a diff, which needs quadratic memory. Longer texts are shown in full. */
+/** Maximum combined line count for a diff, which can take quadratic time. Longer texts are shown in full. */
 const diffLinesMax = 4_000;
 const contextLines = 2;
 
@@ -44,29 +45,16 @@ function toLines(value: Json): readonly string[] {
   return value === null ? [] : formatValue(value).trimEnd().split(/\r?\n/);
 }
 
-/**
- * Returns the lines of both texts, each after `-`, `+` or a space, by their longest common subsequence. The CLI package
- * also runs on Node 20, which has no `util.diff`.
- */
+/** Returns the lines of both texts, each after `-`, `+` or a space. A common line has its new alignment. */
 function diffLines(before: readonly string[], after: readonly string[]): readonly string[] {
-  const old = before.map(removeAlignment);
-  const next = after.map(removeAlignment);
-  const stride = next.length + 1;
-  const lengths = new Uint16Array((old.length + 1) * stride);
-  const countCommon = (i: number, j: number): number => lengths[i * stride + j] ?? 0;
-  for (let i = old.length - 1; i >= 0; i--)
-    for (let j = next.length - 1; j >= 0; j--)
-      lengths[i * stride + j] =
-        old[i] === next[j] ? countCommon(i + 1, j + 1) + 1 : Math.max(countCommon(i + 1, j), countCommon(i, j + 1));
+  const oldLines = [...before];
+  const newLines = [...after];
   const lines: string[] = [];
-  let i = 0;
-  let j = 0;
-  while (i < old.length || j < next.length) {
-    if (old[i] === next[j]) {
-      lines.push(`  ${after[j++]}`);
-      i++;
-    } else if (i < old.length && countCommon(i + 1, j) === countCommon(i, j)) lines.push(`- ${before[i++]}`);
-    else lines.push(`+ ${after[j++]}`);
+  for (const { added, removed, count } of diffArrays(before.map(removeAlignment), after.map(removeAlignment))) {
+    const oldPart = added ? [] : oldLines.splice(0, count);
+    const newPart = removed ? [] : newLines.splice(0, count);
+    if (removed) lines.push(...oldPart.map((line) => `- ${line}`));
+    else lines.push(...newPart.map((line) => `${added ? '+' : ' '} ${line}`));
   }
   return lines;
 }
