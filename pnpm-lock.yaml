@@ -627,6 +627,9 @@ importers:
       '@lockstep/net':
         specifier: workspace:*
         version: link:../net
+      '@lockstep/platform':
+        specifier: workspace:*
+        version: link:../platform
       '@lockstep/seal':
         specifier: workspace:*
         version: link:../seal

@@ -112,7 +112,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'service/limits',
   ],
 
-  storage: ['contract', 'core', 'net/concurrency-limiter', 'platform/files', 'seal'],
+  storage: ['contract', 'core', 'net/concurrency-limiter', 'platform/files', 'platform/replace-file', 'seal'],
 
   // Service definitions. The agent uses the same parser, so the server accepts only what an agent can deliver.
   service: ['client/text-decoding', 'client/text-file', 'contract', 'policy', 'reports', 'yaml'],
@@ -143,7 +143,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'protos',
   ],
 
-  'dev-cluster': ['contract', 'engine-pki', 'net', 'seal', 'server'],
+  'dev-cluster': ['contract', 'engine-pki', 'net', 'platform/replace-file', 'seal', 'server'],
 
   // The client is published on its own, with a copy of these modules.
   client: ['contract/errors', 'contract/base/pem'],

@@ -1,7 +1,8 @@
 import { createHash, createPublicKey, randomBytes, randomInt } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
+import { replaceFileDurablySync } from '@lockstep/platform/replace-file';
 import { createStaticKey } from '@lockstep/seal/static/static-seal';
 import { pickPorts } from './free-ports.ts';
 import { type DevCa, createDevCa } from './node-certificates.ts';
@@ -46,8 +47,7 @@ export async function openClusterFiles(settings: DevClusterConfig): Promise<Clus
   mkdirSync(settings.directory, { recursive: true, mode: 0o700 });
   const files = await createFiles(settings);
   // Write cluster.json last and atomically, because its presence marks the directory as complete.
-  writeFileSync(`${summary}.new`, JSON.stringify(files, null, 2), { mode: 0o600, flush: true });
-  renameSync(`${summary}.new`, summary);
+  replaceFileDurablySync(summary, JSON.stringify(files, null, 2));
   return files;
 }
 

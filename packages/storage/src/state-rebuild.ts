@@ -4,8 +4,8 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { replaceFileDurably } from '@lockstep/core/log/replace-file';
 import { syncPath } from '@lockstep/platform/files';
+import { replaceFileDurably } from '@lockstep/platform/replace-file';
 import { CorruptionMarker } from './corruption-marker.ts';
 import { createEmptyDatabase, getDatabaseDirectory, listDatabaseNumbers, pointerName } from './state-directory.ts';
 

@@ -1,7 +1,8 @@
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { ClientOptions } from '@lockstep/client/client';
 import { EpochTracker } from '@lockstep/client/epoch-tracker';
+import { replaceFileDurablySync } from '@lockstep/platform/replace-file';
 import { hasErrorCode } from '../directory/open-directory.ts';
 import type { Log } from './item-health.ts';
 
@@ -21,7 +22,7 @@ export function openSavedEpochs(directories: readonly string[], log: Log): Epoch
   const save = (text: string): void => {
     clearTimeout(retry);
     try {
-      for (const path of paths) writeDurably(path, `${text}\n`);
+      for (const path of paths) replaceFileDurablySync(path, `${text}\n`);
       log('info', 'refusing nodes of earlier epochs', { epochs: text, files: paths.join(' ') });
     } catch (error) {
       log('warn', `cannot save the cluster's epoch, so a restart would forget it: ${String(error)}`);
@@ -41,7 +42,7 @@ export function openSavedEpochs(directories: readonly string[], log: Log): Epoch
 export function openSavedMembers(directories: readonly string[], log: Log): NonNullable<ClientOptions['memberStore']> {
   const onChange = (text: string): void => {
     try {
-      for (const directory of directories) writeDurably(join(directory, 'members'), text);
+      for (const directory of directories) replaceFileDurablySync(join(directory, 'members'), text);
     } catch (error) {
       log('warn', `cannot save the members' addresses, so a restart would forget them: ${String(error)}`);
     }
@@ -67,16 +68,5 @@ function readIfPresent(path: string): string {
   } catch (error) {
     if (hasErrorCode(error, 'ENOENT')) return '';
     throw error;
-  }
-}
-
-function writeDurably(path: string, text: string): void {
-  writeFileSync(`${path}.new`, text, { mode: 0o600, flush: true });
-  renameSync(`${path}.new`, path);
-  const descriptor = openSync(dirname(path), 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
   }
 }

@@ -1,6 +1,6 @@
-import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { restrictToUser } from '@lockstep/platform/files';
+import { replaceFileSync } from '@lockstep/platform/replace-file';
 import { createLocalError } from './failure.ts';
 import { readTextFile } from './text-input.ts';
 
@@ -16,20 +16,11 @@ export function readOptionalFile(file: string): string | undefined {
 
 /** Atomically replaces a file with one that only its owner can read. */
 export function writePrivateFile(file: string, content: string | Uint8Array): void {
-  const temporaryFile = `${file}.${process.pid}`;
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-    const descriptor = openSync(temporaryFile, 'wx', 0o600);
-    try {
-      restrictToUser(temporaryFile);
-      writeFileSync(descriptor, content);
-      fsyncSync(descriptor);
-    } finally {
-      closeSync(descriptor);
-    }
-    renameSync(temporaryFile, file);
+    // Several commands can write the same file at once.
+    replaceFileSync(file, content, `${file}.${process.pid}`);
   } catch (cause) {
-    if (existsSync(temporaryFile)) rmSync(temporaryFile);
     throw createLocalError(`cannot write the file ${file} (${getErrorCode(cause)})`);
   }
 }

@@ -6,7 +6,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import { tryParseJson } from '@lockstep/contract/json';
 import type { LogIdentity } from '@lockstep/core/log/log-records';
-import { replaceFileDurably } from '@lockstep/core/log/replace-file';
+import { replaceFileDurably } from '@lockstep/platform/replace-file';
 import type { DiskArea } from '@lockstep/storage/disk-budget';
 
 // Layout of the data directory, in order of creation:

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeOptions } from '@lockstep/core/node-options';
-import { writeFileDurably } from './write-durably.ts';
+import { replaceFileDurablySync } from '@lockstep/platform/replace-file';
 
 /**
  * Opens the file from which a sealed node presents its epoch proof.
@@ -16,7 +16,7 @@ export function openEpochProofFile(
     epochProof: readEpochProof(path, clusterId),
     onEpochProof: (proof) => {
       try {
-        writeFileDurably(path, JSON.stringify({ cluster: clusterId, ...proof }));
+        replaceFileDurablySync(path, JSON.stringify({ cluster: clusterId, ...proof }));
       } catch (error) {
         onWriteError(error);
       }

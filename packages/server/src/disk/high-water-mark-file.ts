@@ -1,9 +1,9 @@
 import { readFileSync, statSync } from 'node:fs';
-import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import type { PeerTermAndCommitIndex, PeerTermAndCommitIndexStore } from '@lockstep/core/members/member-reports';
+import { replaceFileDurably } from '@lockstep/platform/replace-file';
 import { toErrorLogFields, type Logger } from '../telemetry/log.ts';
 
 /**
@@ -51,7 +51,7 @@ export class PeerLogPositionFile implements PeerTermAndCommitIndexStore {
     this.#timer = undefined;
     const text = JSON.stringify(Object.fromEntries(this.#newest));
     this.#writing = (this.#writing ?? Promise.resolve())
-      .then(() => replaceFile(this.#path, text))
+      .then(() => replaceFileDurably(this.#path, text))
       // This file is best effort. A failing disk is detected when the Raft log is written.
       .catch((cause: unknown) => this.#log.error('high-water-marks-write-failed', toErrorLogFields(cause)));
   }
@@ -78,17 +78,4 @@ function parseHighWaterMark(row: unknown, path: string): PeerTermAndCommitIndex 
     typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
   if (!isObject(row) || !isCount(row['term']) || !isCount(row['floor'])) throw new Error(`${path} has a malformed row`);
   return { term: row['term'], floor: row['floor'] };
-}
-
-/** Replaces a file atomically. */
-async function replaceFile(path: string, text: string): Promise<void> {
-  const tempPath = `${path}.new`;
-  const file = await open(tempPath, 'w', 0o600);
-  try {
-    await file.writeFile(text);
-    await file.datasync();
-  } finally {
-    await file.close();
-  }
-  await rename(tempPath, path);
 }

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeId } from '@lockstep/contract/ids';
-import { writeFileDurably } from './write-durably.ts';
+import { removeFileDurablySync, replaceFileDurablySync } from '@lockstep/platform/replace-file';
 
 /** The contents of the files in the data directory that carry a promotion across restarts, by file name. */
 interface PromotionFileContents {
@@ -28,6 +28,10 @@ export function openPromotionFiles(dataDirectory: string): PromotionFiles {
       const path = join(dataDirectory, name);
       return existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : undefined;
     },
-    write: (name, content) => writeFileDurably(join(dataDirectory, name), content && JSON.stringify(content)),
+    write: (name, content) => {
+      const path = join(dataDirectory, name);
+      if (content === undefined) removeFileDurablySync(path);
+      else replaceFileDurablySync(path, JSON.stringify(content));
+    },
   };
 }

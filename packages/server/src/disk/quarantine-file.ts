@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeFileDurably } from './write-durably.ts';
+import { replaceFileDurablySync } from '@lockstep/platform/replace-file';
 
 export const quarantineFileName = 'QUARANTINED';
 
@@ -15,5 +15,5 @@ export function readQuarantineReason(directory: string): string | undefined {
 
 /** Durably records that this node has lost acknowledged data, so that it stays out of Raft after a restart too. */
 export function writeQuarantineReason(directory: string, reason: string): void {
-  writeFileDurably(join(directory, quarantineFileName), `${reason}\n`);
+  replaceFileDurablySync(join(directory, quarantineFileName), `${reason}\n`);
 }

@@ -2,7 +2,7 @@
 // first write, and the last nodes of a cluster stop without a quorum.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeFileDurably } from './write-durably.ts';
+import { removeFileDurablySync, replaceFileDurablySync } from '@lockstep/platform/replace-file';
 
 export const unsavedUsesFileName = 'unsaved-uses';
 
@@ -10,10 +10,10 @@ export const unsavedUsesFileName = 'unsaved-uses';
 export function markUnsavedUses(directory: string): boolean {
   const path = join(directory, unsavedUsesFileName);
   if (existsSync(path)) return true;
-  writeFileDurably(path, '');
+  replaceFileDurablySync(path, '');
   return false;
 }
 
 export function clearUnsavedUses(directory: string): void {
-  writeFileDurably(join(directory, unsavedUsesFileName), undefined);
+  removeFileDurablySync(join(directory, unsavedUsesFileName));
 }

@@ -1,10 +1,10 @@
 // The first start of `lockstep up`. The next start repeats or completes any step that a crash has interrupted.
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
-import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { shell } from '@lockstep/contract/command-line';
 import { Secret } from '@lockstep/contract/secret';
+import { syncPath } from '@lockstep/platform/files';
 import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import type { ApiClient } from '../../connection/api.ts';
 import { createLocalError } from '../../program/failure.ts';
@@ -124,7 +124,7 @@ async function setAsideCorruptData(terminal: Terminal, folder: NodeFolder): Prom
   if (!existsSync(folder.identity) || !isStateUnusable(join(folder.data, 'state'))) return;
   const target = `${folder.data}.damaged-${Date.now()}`;
   renameSync(folder.data, target);
-  await syncFolder(folder.path);
+  await syncPath(folder.path);
   terminal.printError(`The damaged data is now in ${target}\n`);
 }
 
@@ -194,7 +194,7 @@ export async function setUpCluster(session: NodeSession, snapshot: string | unde
   if (!existsSync(folder.setupMarker)) return;
   await (snapshot === undefined ? withRootToken(session, writeDefaults) : restoreSnapshot(session, snapshot));
   for (const marker of [folder.setupMarker, folder.restoreMarker]) rmSync(marker, { force: true });
-  await syncFolder(folder.path);
+  await syncPath(folder.path);
 }
 
 async function writeDefaults(api: ApiClient): Promise<void> {
@@ -223,10 +223,5 @@ async function restoreSnapshot(session: NodeSession, file: string): Promise<void
 
 async function writeDurably(file: string, content: string | Uint8Array): Promise<void> {
   writePrivateFile(file, content);
-  await syncFolder(dirname(file));
-}
-
-async function syncFolder(path: string): Promise<void> {
-  await using folder = await open(path);
-  await folder.sync();
+  await syncPath(dirname(file));
 }

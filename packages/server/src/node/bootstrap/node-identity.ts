@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { assert } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
-import { replaceFileDurably } from '@lockstep/core/log/replace-file';
+import { replaceFileDurably } from '@lockstep/platform/replace-file';
 import { createCorruptIdentityError } from '../../disk/data-directory.ts';
 import type { MemberConfig, TlsFiles } from '../config/config.ts';
 

@@ -2,7 +2,7 @@ import { scrypt } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Secret } from '@lockstep/contract/secret';
-import { writeFileDurably } from '../../../disk/write-durably.ts';
+import { replaceFileDurablySync } from '@lockstep/platform/replace-file';
 import { fingerprintsMax } from './limits.ts';
 
 export const rejectedPinsFileName = 'rejected-pins';
@@ -37,7 +37,7 @@ export class RejectedPins {
   add(fingerprint: string): void {
     this.#unsaved = [...new Set([...this.list(), fingerprint])].slice(-fingerprintsMax);
     try {
-      writeFileDurably(this.#path, `${this.#unsaved.join('\n')}\n`);
+      replaceFileDurablySync(this.#path, `${this.#unsaved.join('\n')}\n`);
       this.#unsaved = undefined;
     } catch (error) {
       this.#onError(error);
