@@ -1099,6 +1099,10 @@ importers:
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
+    devDependencies:
+      dotenv:
+        specifier: 'catalog:'
+        version: 18.0.10
 
   packages/spiffe:
     dependencies:

@@ -6,7 +6,7 @@ import type { AgentConfig } from '@lockstep/agent/config/agent-config';
 import { startAgent } from '@lockstep/agent/daemon/agent';
 import type { Log } from '@lockstep/agent/workload/item-health';
 import type { ClientOptions } from '@lockstep/client/client';
-import { parseEnvFile } from '@lockstep/service/env-file';
+import { parseEnvFile } from '@lockstep/service/env-file/parse';
 import { type FleetHost, HostRecord, recordSvid, type ServiceRecord } from './service-record.ts';
 
 export interface AgentLogin {

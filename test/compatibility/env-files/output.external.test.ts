@@ -1,8 +1,8 @@
-// Gives the output of `formatEnvFile` to the loaders. The agent's env-file.external.test.ts gives it to the shells.
+// Gives the output of `formatEnvFile` to the loaders. Its own format.external.test.ts gives it to the shells.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatEnvFile } from '@lockstep/agent/format/env-file';
-import { parseEnvFile } from '@lockstep/service/env-file';
+import { formatEnvFile } from '@lockstep/service/env-file/format';
+import { parseEnvFile } from '@lockstep/service/env-file/parse';
 import { afterAll, describe, expect, it } from 'vitest';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { loadWithCompose, loadWithPython, type Variables } from './loaders.fixture.ts';

@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import { parseVolumeAttributes } from '@lockstep/agent/csi/volume-attributes';
-import { parseEnvFile } from '@lockstep/service/env-file';
-import { FormatError } from '@lockstep/agent/format/variables';
+import { FormatError } from '@lockstep/service/env-file/format-error';
+import { parseEnvFile } from '@lockstep/service/env-file/parse';
 import { StatusError } from '@lockstep/agent/grpc-methods';
 import { MappingError, parseMappings } from '@lockstep/agent/run/mappings';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { PostgresqlTestServer } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import { parseEnvFile } from '@lockstep/service/env-file';
+import { parseEnvFile } from '@lockstep/service/env-file/parse';
 import { findHost, prepareForServices } from '../../integration/workloads/hosts/enrolled-host.fixture.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';

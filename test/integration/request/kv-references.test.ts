@@ -5,7 +5,7 @@ import { tryEngine } from '@lockstep/contract/try-engine';
 import { kv } from '@lockstep/engine-kv/engine';
 import { formatAssignment } from '@lockstep/service/delivery/shell-syntax';
 import { isReference, resolveEditableSecret, toEditableSecret } from '@lockstep/service/editable-secret';
-import { formatEnvTemplate, parseEditedEnvFile, parseEnvFile } from '@lockstep/service/env-file';
+import { formatEnvTemplate, parseEditedEnvFile, parseEnvFile } from '@lockstep/service/env-file/parse';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../simulator/random.ts';
 

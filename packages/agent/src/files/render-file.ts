@@ -1,9 +1,10 @@
 // Converts the fields of a secret or a certificate to the content of a file. No error quotes a value.
 import type { JsonObject } from '@lockstep/client/client';
+import { formatEnvFile, ReservedNamesError } from '@lockstep/service/env-file/format';
+import { FormatError } from '@lockstep/service/env-file/format-error';
 import { encodePkcs12KeyStore } from '@lockstep/x509/pkcs12';
 import { parseUntrustedCertificates, parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
-import { formatEnvFile, ReservedNamesError } from '../format/env-file.ts';
-import { FormatError, toVariables } from '../format/variables.ts';
+import { toVariables } from '../format/variables.ts';
 import { buildEnvFile } from '../run/environment.ts';
 import { listPaths } from '@lockstep/service/delivery/variables';
 import { renderTemplate } from '../templates/render-template.ts';

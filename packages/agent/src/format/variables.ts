@@ -1,11 +1,9 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { toVariableName } from '@lockstep/service/delivery/variables';
+import { FormatError } from '@lockstep/service/env-file/format-error';
 
 /** Maximum length of a prefix of variables. It is repeated for each of a secret's 10,000 fields. */
 const variablePrefixLengthMax = 128;
-
-/** A field cannot become a variable, or a text is not in `.env` format. The message contains no value. */
-export class FormatError extends Error {}
 
 export interface Variable {
   readonly name: string;

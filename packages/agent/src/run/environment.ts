@@ -6,8 +6,9 @@ import {
   findReservation,
   type Reservation,
 } from '@lockstep/service/delivery/reserved-variables';
-import { formatEnvFile } from '../format/env-file.ts';
-import { FormatError, toVariables, toVariableValue, type Variable } from '../format/variables.ts';
+import { formatEnvFile } from '@lockstep/service/env-file/format';
+import { FormatError } from '@lockstep/service/env-file/format-error';
+import { toVariables, toVariableValue, type Variable } from '../format/variables.ts';
 import { type RelayAddress, revealAddressFields, revealUrl } from '../relay/address.ts';
 import type { Environment } from './inheritance.ts';
 import { MappingError } from './mappings.ts';

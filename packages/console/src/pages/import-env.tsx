@@ -1,6 +1,6 @@
 import { decodeText } from '@lockstep/client/text-decoding';
 import { toEditableSecret } from '@lockstep/service/editable-secret';
-import { describeExpansion, type EnvFile, ExpansionError, parseEnvFile } from '@lockstep/service/env-file';
+import { describeExpansion, type EnvFile, ExpansionError, parseEnvFile } from '@lockstep/service/env-file/parse';
 import { envFileLengthMax } from '@lockstep/service/limits';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';

@@ -1,5 +1,5 @@
 // The variables to which bash, zsh or dash give a meaning, beyond those that every program reads. The lists come from
-// `declare -p` of bash 5.2 and `$parameters` of zsh 5.9. agent/src/format/env-file.external.test.ts tries each name
+// `declare -p` of bash 5.2 and `$parameters` of zsh 5.9. ../env-file/format.external.test.ts tries each name
 // that the installed shells know.
 
 /** Reports whether a variable can make a shell that inherits it run code. An unknown value counts as harmless. */

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseEnvFile } from '@lockstep/service/env-file';
+import { parseEnvFile } from '@lockstep/service/env-file/parse';
 import type { JsonObject } from '@lockstep/client';
 import { afterAll, beforeAll, it } from 'vitest';
 import { TestCluster } from '../../../support/cluster/test-cluster.ts';

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { readAgentConfig } from '@lockstep/agent/config/agent-config';
-import { parseEnvFile } from '@lockstep/service/env-file';
+import { parseEnvFile } from '@lockstep/service/env-file/parse';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { repositoryRoot } from '../../../../scripts/source-tree.ts';
 import { docCommandEnv } from '../../../docs/page-commands.ts';

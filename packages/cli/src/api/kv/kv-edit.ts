@@ -8,7 +8,7 @@ import {
   toEditableSecret,
 } from '@lockstep/service/editable-secret';
 import { formatAssignment } from '@lockstep/service/delivery/shell-syntax';
-import { ExpansionError, formatEnvTemplate, parseEditedEnvFile } from '@lockstep/service/env-file';
+import { ExpansionError, formatEnvTemplate, parseEditedEnvFile } from '@lockstep/service/env-file/parse';
 import { listChangedFields, mergeEdit } from '@lockstep/service/field-changes';
 import type { Command } from 'commander';
 import type { NodeResponse } from '../../connection/api.ts';

@@ -1,12 +1,12 @@
 // Reads the fields that a `kv` command writes, and tells the user where they may not be what she meant.
-import { listReservedNames } from '@lockstep/agent/format/env-file';
 import type { JsonObject } from '@lockstep/client/client';
 import { shell, words } from '@lockstep/contract/command-line';
 import type { References, ReferringSecret } from '@lockstep/contract/field-references';
 import { getOperatingSystem } from '@lockstep/platform/operating-system';
 import { describeReserved } from '@lockstep/service/delivery/reserved-variables';
 import { toVariableName } from '@lockstep/service/delivery/variables';
-import { describeExpansion, type EnvFile, ExpansionError, parseEnvFile } from '@lockstep/service/env-file';
+import { listReservedNames } from '@lockstep/service/env-file/format';
+import { describeExpansion, type EnvFile, ExpansionError, parseEnvFile } from '@lockstep/service/env-file/parse';
 import { envFileLengthMax } from '@lockstep/service/limits';
 import { Option } from 'commander';
 import type { CommandSession } from '../../program/command.ts';

@@ -1,7 +1,8 @@
-import { formatEnvFile, ReservedNamesError } from '@lockstep/agent/format/env-file';
-import { FormatError, toVariables, type Variable } from '@lockstep/agent/format/variables';
+import { toVariables, type Variable } from '@lockstep/agent/format/variables';
 import type { JsonObject } from '@lockstep/client/client';
 import { shell, words } from '@lockstep/contract/command-line';
+import { formatEnvFile, ReservedNamesError } from '@lockstep/service/env-file/format';
+import { FormatError } from '@lockstep/service/env-file/format-error';
 import { type Command, Option } from 'commander';
 import { LockstepError } from '@lockstep/contract/errors';
 import { describeFollowers, patchReferringSecret, type ReferringSecret } from '@lockstep/contract/field-references';

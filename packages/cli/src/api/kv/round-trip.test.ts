@@ -1,8 +1,8 @@
 // What the CLI writes, saved in any encoding and with any line ends, is read back unchanged.
-import { formatEnvFile } from '@lockstep/agent/format/env-file';
 import { decodeText } from '@lockstep/client/text-decoding';
 import { isRawNumber, type JsonObject } from '@lockstep/contract/json';
-import { parseEnvFile } from '@lockstep/service/env-file';
+import { formatEnvFile } from '@lockstep/service/env-file/format';
+import { parseEnvFile } from '@lockstep/service/env-file/parse';
 import { oddJsonMap, oddText } from '@lockstep/test/support/odd-data.fixture';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { describeExpansion, parseEnvFile } from './env-file.ts';
+import { describeExpansion, parseEnvFile } from './parse.ts';
 
 const parseValue = (text: string, literal?: readonly string[]): string | undefined =>
   parseEnvFile(`HOST=web\nEMPTY=\nRAW='\${HOST}'\nV=${text}`, literal).variables.get('V');

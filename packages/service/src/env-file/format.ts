@@ -1,8 +1,11 @@
-import { describeReserved, findFileReservation, findReservation } from '@lockstep/service/delivery/reserved-variables';
-import { formatEnvAssignment } from './env-assignment.ts';
-import { FormatError, type Variable } from './variables.ts';
+import { describeReserved, findFileReservation, findReservation } from '../delivery/reserved-variables.ts';
+import { formatEnvAssignment } from './format-assignment.ts';
+import { FormatError } from './format-error.ts';
 
-type Assignment = Pick<Variable, 'name' | 'value'>;
+interface Assignment {
+  readonly name: string;
+  readonly value: string;
+}
 
 export interface EnvFileOptions {
   /** Reports whether the file may set a reserved variable. By default, it may set none. */

@@ -1,7 +1,7 @@
 // Writes one variable of an env file, which both shells and `.env` loaders read.
 import { hash } from 'node:crypto';
-import { formatAssignment, quoteForShell } from '@lockstep/service/delivery/shell-syntax';
-import { FormatError } from './variables.ts';
+import { formatAssignment, quoteForShell } from '../delivery/shell-syntax.ts';
+import { FormatError } from './format-error.ts';
 
 /**
  * Returns the lines that set a variable.

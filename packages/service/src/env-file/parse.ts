@@ -1,5 +1,6 @@
 // The parser of `.env` files that the CLI and the console share. The format has no specification. Where python-dotenv,
 // Docker Compose and dotenv-expand differ, "Move from a .env file" in docs/delivery/run.md states the choice.
+// It must read back what format.ts writes. It runs in browsers, so it cannot import that module, which needs Node.
 import { expandedLengthMax, type References } from '@lockstep/contract/field-references';
 import {
   describeMissingName,
@@ -12,7 +13,7 @@ import {
   type Template,
   unknownExpressionProblem,
 } from '@lockstep/contract/reference-template';
-import type { EditableSecret } from './editable-secret.ts';
+import type { EditableSecret } from '../editable-secret.ts';
 
 export interface EnvFile {
   readonly variables: ReadonlyMap<string, string>;

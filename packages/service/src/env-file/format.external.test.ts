@@ -3,12 +3,12 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findFileReservation } from '@lockstep/service/delivery/reserved-variables';
-import { quoteForShell } from '@lockstep/service/delivery/shell-syntax';
+import { findFileReservation } from '../delivery/reserved-variables.ts';
+import { quoteForShell } from '../delivery/shell-syntax.ts';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { formatEnvFile } from './env-file.ts';
-import { FormatError } from './variables.ts';
+import { formatEnvFile } from './format.ts';
+import { FormatError } from './format-error.ts';
 
 const shells = { bash: ['--norc'], zsh: ['-f'], dash: [] } as const;
 const locales = ['en_US.UTF-8', 'zh_CN.GBK', 'zh_CN.GB18030', 'ja_JP.SHIFT_JIS', 'zh_TW.BIG5'];
