@@ -10,6 +10,7 @@ import {
   reportError,
   type ScheduleTimer,
 } from '@lockstep/client/rotation/refresh-loop';
+import { type LeaseRenewal, renewLease } from '@lockstep/client/rotation/renew-lease';
 import { isTransientFailure, rethrowWithMessagePrefix } from '@lockstep/client/rotation/responses';
 import type { Secret } from '@lockstep/contract/secret';
 import type { Hold, OpenHold } from '../changes/revalidator.ts';
@@ -314,11 +315,8 @@ export class Source {
     this.#renewAtMs = 0;
     if (isFixed) return await this.#extend(lease, signal);
     if (lease.owner === owner) {
-      const grantedSeconds = await this.#renew(lease, signal).catch((error: unknown) => {
-        if (error instanceof RequestError && !isTransientFailure(error.outcome)) return 0;
-        throw error;
-      });
-      if (grantedSeconds >= lease.ttlSeconds) return this.#planRenewal(grantedSeconds * 1_000);
+      const renewal = await this.#renew(lease, signal);
+      if (renewal.kind === 'full') return this.#planRenewal(renewal.grantedSeconds * 1_000);
     }
     // The read can fail for a long time, and meanwhile the expiry must show whether the old credential still works.
     await this.#check(lease, signal);
@@ -377,35 +375,29 @@ export class Source {
   /** Renews a lease that cannot be replaced, for as long as the cluster allows. */
   async #extend(lease: Lease, signal: AbortSignal | undefined): Promise<number> {
     const { path, now } = this.#options;
-    let grantedSeconds = 0;
-    let problem = 'it is close to its maximum TTL';
-    try {
-      grantedSeconds = await this.#renew(lease, signal);
-    } catch (error) {
-      if (!(error instanceof RequestError) || isTransientFailure(error.outcome) || signal?.aborted === true)
-        throw error;
-      problem = error.message;
+    const renewal = await this.#renew(lease, signal);
+    if (renewal.kind === 'refused') {
+      if (signal?.aborted === true) throw renewal.error;
       await this.#check(lease, signal);
     }
     const expiresAtMs = this.expiresAtMs ?? 0;
-    if (grantedSeconds < lease.ttlSeconds && this.#activity.kind === 'extending') {
+    if (renewal.kind !== 'full' && this.#activity.kind === 'extending') {
       this.#activity = { ...this.#activity, kind: 'expiring' };
       const end = new Date(expiresAtMs).toISOString();
+      const problem = renewal.kind === 'refused' ? renewal.error.message : 'it is close to its maximum TTL';
       reportError(this.#options, `extend the lease from ${path} beyond ${end}`, problem);
     }
     return expiresAtMs > now() ? this.#planRenewal(expiresAtMs - now()) : Infinity;
   }
 
-  /** Returns the granted TTL in seconds. */
-  async #renew(lease: Lease, signal: AbortSignal | undefined): Promise<number> {
+  /** Renews the lease, and records its new expiry. */
+  async #renew(lease: Lease, signal: AbortSignal | undefined): Promise<LeaseRenewal> {
     const sentAtMs = this.#options.now();
     // A renewal is not cancelled by `close`. It could otherwise be applied after `revokeLease` has shortened the lease.
     signal?.throwIfAborted();
-    const outcome = await this.#client.request('write', 'sys/leases/renew', { lease_id: lease.id });
-    if (outcome.kind !== 'applied') throw new RequestError(outcome);
-    const grantedSeconds = outcome.lease?.durationSeconds ?? 0;
-    this.#setExpiry(lease, sentAtMs + grantedSeconds * 1_000);
-    return grantedSeconds;
+    const renewal = await renewLease(this.#client, lease.id, lease.ttlSeconds);
+    if (renewal.kind !== 'refused') this.#setExpiry(lease, sentAtMs + renewal.grantedSeconds * 1_000);
+    return renewal;
   }
 
   async #read(owner: string, signal: AbortSignal | undefined): Promise<number> {

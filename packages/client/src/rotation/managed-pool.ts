@@ -9,7 +9,8 @@ import {
   mayIndicateRevokedDatabaseUser,
 } from './leased-pool.ts';
 import { type BackgroundOptions, pickRenewalDelayMs, RefreshLoop, reportError } from './refresh-loop.ts';
-import { isTransientFailure, requireAppliedOutcome, requireText, rethrowWithMessagePrefix } from './responses.ts';
+import { renewLease } from './renew-lease.ts';
+import { requireAppliedOutcome, requireText, rethrowWithMessagePrefix } from './responses.ts';
 
 /** Default time that closing a pool waits for work in progress. Matches Kubernetes' termination grace period. */
 const drainTimeoutMsDefault = 30_000;
@@ -145,11 +146,14 @@ class PoolRotator<Pool extends DatabasePool> {
 
   /** Returns true if the lease is valid for another full TTL, and false if the account must be replaced. */
   async #renewLease({ leaseId, ttlSeconds, tokenSignal }: Account<Pool>): Promise<boolean> {
-    const outcome = await this.#client.request('write', 'sys/leases/renew', { lease_id: leaseId });
-    if (tokenSignal?.aborted === true) return false;
-    if (outcome.kind === 'applied') return (outcome.lease?.durationSeconds ?? 0) >= ttlSeconds;
-    if (isTransientFailure(outcome)) throw new RequestError(outcome);
-    return false;
+    try {
+      const { kind } = await renewLease(this.#client, leaseId, ttlSeconds);
+      return kind === 'full' && tokenSignal?.aborted !== true;
+    } catch (error) {
+      // The lease ends with its replaced token, so a retry gains nothing.
+      if (tokenSignal?.aborted === true) return false;
+      throw error;
+    }
   }
 
   /** Switches to a new account, and returns the delay before its first renewal. */

@@ -1,6 +1,5 @@
-import { RequestError } from '@lockstep/client/request-error';
 import { RefreshLoop, reportError } from '@lockstep/client/rotation/refresh-loop';
-import { isTransientFailure } from '@lockstep/client/rotation/responses';
+import { renewLease } from '@lockstep/client/rotation/renew-lease';
 import { lookUpLease, revokeLease } from '../../sources/lease.ts';
 import type { RelayContext } from '../context.ts';
 import { accountCheckIntervalMsDefault, replacementLifetimeFraction } from '../limits.ts';
@@ -127,11 +126,10 @@ export class LeasedAccount {
     const { token, lease, leaseId } = this.#options;
     const sentAtMs = this.#context.now();
     if (sentAtMs < lease.renewAtMs) return false;
-    const outcome = await token.request('write', 'sys/leases/renew', { lease_id: leaseId });
-    if (outcome.kind === 'applied') lease.recordRenewal(sentAtMs, outcome.lease?.durationSeconds ?? 0);
-    else if (isTransientFailure(outcome)) throw new RequestError(outcome);
-    else lease.recordRefusedRenewal();
-    return outcome.kind === 'applied';
+    const renewal = await renewLease(token, leaseId, lease.ttlSeconds);
+    if (renewal.kind === 'refused') lease.recordRefusedRenewal();
+    else lease.recordRenewal(sentAtMs, renewal.grantedSeconds);
+    return renewal.kind !== 'refused';
   }
 
   #getRenewalDelayMs(): number {
