@@ -85,12 +85,23 @@ export const transientErrorCodes: ReadonlySet<ErrorCode> = new Set([
 
 const readOperations: ReadonlySet<Operation> = new Set(['read', 'list', 'scan']);
 
+/** Errors that are likely to recur at their node, but that other nodes may not have. */
+const nodeFaultCodes: ReadonlySet<ErrorCode> = new Set(['internal', 'corrupt', 'disk-full']);
+
 /**
- * Reports whether an attempt failed with an error that is likely to recur at its node, but that other nodes may not
- * have.
+ * Returns why an attempt may be repeated on another node, or undefined. After a `transient` failure, the request has
+ * had no effect, and the same node may serve it later. After a `node-fault`, only another node can.
+ *
+ * @param isSafeToRepeat - True if a second execution of the request does no harm.
  */
-export function isNodeFault({ code }: JudgedResult): boolean {
-  return code === 'internal' || code === 'corrupt' || code === 'disk-full';
+export function findFailoverReason(
+  { kind, code }: JudgedResult,
+  isSafeToRepeat: boolean,
+): 'transient' | 'node-fault' | undefined {
+  if (kind === 'not-sent') return 'transient';
+  if (code === undefined) return undefined;
+  if (kind === 'refused' && transientErrorCodes.has(code)) return 'transient';
+  return isSafeToRepeat && nodeFaultCodes.has(code) ? 'node-fault' : undefined;
 }
 
 const expiredResult: RequestAttemptResult<never> = {
@@ -204,11 +215,12 @@ export class RequestRetrier {
         continue;
       }
       const isSafeToRepeat = isRead || (isRepeatable && last.kind === 'refused');
-      if (isSafeToRepeat && isNodeFault(last)) faults = new Map(faults).set(endpoint, last);
+      const reason = findFailoverReason(last, isSafeToRepeat);
+      if (reason === 'node-fault') faults = new Map(faults).set(endpoint, last);
       else if (last.kind === 'unknown') {
         unknownMessage = last.message;
         if (!isRepeatable || last.code === 'internal') break;
-      } else if (last.kind === 'refused' && !shouldRetry(last.code, isRepeatable, count, deadline)) break;
+      } else if (reason === undefined && !shouldRetryTimeout(last, isRepeatable, count, deadline)) break;
       // Other refusals, such as `no-leader`, do not come from load, and usually end sooner than their `Retry-After`.
       if (last.kind !== 'refused' || last.code !== 'unavailable') continue;
       if (count + 1 === attemptsMax || (mayQueue && isShed(last)) || !this.#chargeRetry(last)) break;
@@ -400,8 +412,13 @@ function isShed(result: RequestAttemptResult<unknown>): boolean {
 }
 
 /** A node can time out before the request does, for example while it leaves the cluster. */
-function shouldRetry(code: ErrorCode, isRepeatable: boolean, retryCount: number, deadline: number): boolean {
-  if (code !== 'deadline-exceeded') return transientErrorCodes.has(code);
+function shouldRetryTimeout(
+  { code }: JudgedResult,
+  isRepeatable: boolean,
+  retryCount: number,
+  deadline: number,
+): boolean {
+  if (code !== 'deadline-exceeded') return false;
   // A write to an external system can time out after some of its steps.
   return isRepeatable && retryCount < timeoutRetriesMax && deadline - performance.now() >= attemptTimeoutMsMin;
 }

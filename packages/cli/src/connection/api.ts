@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { isNodeFault, transientErrorCodes } from '@lockstep/client/attempts';
+import { findFailoverReason } from '@lockstep/client/attempts';
 import type { JsonObject, Operation } from '@lockstep/client/client';
 import { hasJsonType, isForeignResponse } from '@lockstep/client/foreign-response';
 import { buildListQuery, buildRequestTarget, parseResponse as parseAttempt } from '@lockstep/client/http-client';
@@ -206,9 +206,9 @@ async function sendWithFailover(
     const isApplied = result.kind === 'response' && result.status < 400 && !isForeign;
     const attempt = isApplied ? ({ kind: 'applied' } as const) : parseAttempt(result, node, path);
     record(attempt);
-    const isTransient =
-      attempt.kind === 'not-sent' || (attempt.kind === 'refused' && transientErrorCodes.has(attempt.code));
-    if (!isTransient && !(request.method === 'GET' && (isForeign || isNodeFault(attempt)))) return last;
+    const isRead = request.method === 'GET';
+    const mayRepeat = findFailoverReason(attempt, isRead) !== undefined || (isRead && isForeign);
+    if (!mayRepeat) return last;
     connection = await nodes.select(path, settings);
     if (tried.has(connection.node)) return last;
   }
