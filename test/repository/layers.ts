@@ -105,6 +105,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   console: [
     'client/text-decoding',
     'contract/base/command-line',
+    'contract/base/json',
     'reports',
     'service/editable-secret',
     'service/env-file/parse',

@@ -1,4 +1,5 @@
-import { type JsonObject, isJsonObject, asObject, asString, parseExactJson } from './fields.ts';
+import { isJsonObject, parseExactJson } from '@lockstep/contract/json';
+import { type JsonObject, asObject, asString } from './fields.ts';
 
 export type HttpMethod = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 

@@ -1,5 +1,6 @@
 // Converts between API values and the text in a form, and builds the request that saves the form.
-import { asObject, asString, asStringArray, isJsonObject, type JsonObject, parseExactJson } from '../api/fields.ts';
+import { isJsonObject, parseExactJson } from '@lockstep/contract/json';
+import { asObject, asString, asStringArray, type JsonObject } from '../api/fields.ts';
 import { type Field, formatLabel, type FormSchema } from './schema.ts';
 
 /** The content of a control: text, or the elements of a list. `null` removes a stored secret. */

@@ -1,6 +1,7 @@
+import { isJsonObject } from '@lockstep/contract/json';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { isJsonObject, type JsonObject } from '../api/fields.ts';
+import type { JsonObject } from '../api/fields.ts';
 import { completeLogin, findPasswordPath, usesCookie } from '../api/login.ts';
 import { callApi } from '../api/request.ts';
 import { useSession } from '../api/session.ts';

@@ -1,3 +1,4 @@
+import { isJsonObject, parseExactJson } from '@lockstep/contract/json';
 import {
   isReference,
   listEditFollowers,
@@ -7,7 +8,7 @@ import {
 import { listChangedFields, mergeEdit } from '@lockstep/service/field-changes';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type JsonObject, isJsonObject, parseExactJson } from '../api/fields.ts';
+import type { JsonObject } from '../api/fields.ts';
 import { type KvMount, formatValue, readLatestSecret, writeSecret } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';

@@ -1,7 +1,8 @@
+import { isJsonObject } from '@lockstep/contract/json';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { callApi, type RequestOptions } from '../api/request.ts';
-import { type JsonObject, asString, isJsonObject } from '../api/fields.ts';
+import { type JsonObject, asString } from '../api/fields.ts';
 import { isWithinNamespace, normalizeNamespace } from '../api/namespace-path.ts';
 import { loginWithOidc } from '../api/oidc.ts';
 import { completeLogin, CookieLostError, type Login, loginWithToken } from '../api/login.ts';

@@ -65,10 +65,13 @@ export function nullIfEmpty(list: readonly string[]): readonly string[] | null {
 export type RawNumber = { readonly rawJSON: string };
 
 declare global {
-  /** JSON source text access, which V8 implements but TypeScript does not declare yet. */
+  /**
+   * JSON source text access, which V8 implements but TypeScript does not declare yet. The console also runs in browsers
+   * that lack it. Those pass no source to a reviver, so every number becomes a double.
+   */
   interface JSON {
     rawJSON(text: string): RawNumber;
-    isRawJSON(value: unknown): boolean;
+    isRawJSON?(value: unknown): boolean;
     parse(text: string, revive: (key: string, value: unknown, at: { readonly source?: string }) => unknown): unknown;
   }
 }
@@ -91,12 +94,13 @@ export function parseExactJson(text: string): unknown {
   if (isJsonObject(parsed) && Object.values(parsed).every((value) => typeof value === 'string')) return parsed;
   // Skip the exact parser if no number needs it, because a `JSON.parse` reviver is several times slower.
   if (!inexactCandidate.test(text)) return parsed;
-  return JSON.parse(text, (_key, value, { source }) =>
-    typeof value === 'number' && source !== undefined && String(value) !== source ? JSON.rawJSON(source) : value,
-  );
+  return JSON.parse(text, (_key, value, at?: { readonly source?: string }) => {
+    const source = at?.source;
+    return typeof value === 'number' && source !== undefined && String(value) !== source ? JSON.rawJSON(source) : value;
+  });
 }
 
 /** Reports whether `value` is a {@link RawNumber}. An ordinary object with a `rawJSON` key is not. */
 export function isRawNumber(value: unknown): value is RawNumber {
-  return JSON.isRawJSON(value);
+  return JSON.isRawJSON?.(value) === true;
 }

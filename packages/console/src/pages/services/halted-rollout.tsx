@@ -1,8 +1,9 @@
+import { isJsonObject } from '@lockstep/contract/json';
 import { describeRolloutChange, listRolloutChanges, type RolloutChange } from '@lockstep/reports/rollout-changes';
 import type { RolloutStatus } from '@lockstep/reports/rollout-status';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { asObjectArray, isJsonObject } from '../../api/fields.ts';
+import { asObjectArray } from '../../api/fields.ts';
 import { buildKvApiPath, buildKvPolicyPath } from '../../api/kv.ts';
 import { type Session, useSession } from '../../api/session.ts';
 import { toApiError } from '../../api/use-query.ts';

@@ -1,7 +1,8 @@
+import { isJsonObject } from '@lockstep/contract/json';
 import type { Service, ServiceCheck, ServiceFile } from '@lockstep/reports/service-reports';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { asObject, asString, isJsonObject } from '../../api/fields.ts';
+import { asObject, asString } from '../../api/fields.ts';
 import { checkService, describePlace, readService, readServiceStatus } from '../../api/services.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';

@@ -1,6 +1,7 @@
+import { isJsonObject, parseExactJson } from '@lockstep/contract/json';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { asString, isJsonObject, type JsonObject, parseExactJson } from '../../api/fields.ts';
+import { asString, type JsonObject } from '../../api/fields.ts';
 import { formatValue } from '../../api/kv.ts';
 import { useSession } from '../../api/session.ts';
 import { ActionForm, SelectField, TextAreaField, TextField } from '../../components/forms.tsx';
