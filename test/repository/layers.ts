@@ -105,14 +105,15 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   console: [
     'client/text-decoding',
     'contract/base/command-line',
+    'contract/base/json',
     'reports',
     'service/editable-secret',
-    'service/env-file',
+    'service/env-file/parse',
     'service/field-changes',
     'service/limits',
   ],
 
-  storage: ['contract', 'core', 'net/concurrency-limiter', 'platform/files', 'seal'],
+  storage: ['contract', 'core', 'net/concurrency-limiter', 'platform/files', 'platform/replace-file', 'seal'],
 
   // Service definitions. The agent uses the same parser, so the server accepts only what an agent can deliver.
   service: ['client/text-decoding', 'client/text-file', 'contract', 'policy', 'reports', 'yaml'],
@@ -143,7 +144,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'protos',
   ],
 
-  'dev-cluster': ['contract', 'engine-pki', 'net', 'seal', 'server'],
+  'dev-cluster': ['contract', 'engine-pki', 'net', 'platform/replace-file', 'seal', 'server'],
 
   // The client is published on its own, with a copy of these modules.
   client: ['contract/errors', 'contract/base/pem'],
@@ -255,7 +256,9 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'server',
     'service/delivery/shell-syntax',
     'service/editable-secret',
-    'service/env-file',
+    'service/env-file/format',
+    'service/env-file/format-error',
+    'service/env-file/parse',
     'spiffe',
     'storage',
     'x509',
@@ -271,7 +274,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'dev-cluster',
     'reports',
     'server',
-    'service/env-file',
+    'service/env-file/parse',
     'service/retained-version',
     'test',
   ],
