@@ -256,8 +256,8 @@ describe('the chart', () => {
     expect(run(context, `${template} --set server.autoJoinReplaceAfter=5m`).stdout).toContain('"replace_after": "5m"');
   });
 
-  it('accepts the former name of server.autoJoinSecretName', (context) => {
-    const { stdout } = run(context, `${template} --set server.gatherSecretName=existing`);
+  it('uses the secret that server.autoJoinSecretName names', (context) => {
+    const { stdout } = run(context, `${template} --set server.autoJoinSecretName=existing`);
     expect(stdout).toContain('secretName: existing,');
     expect(stdout).not.toContain('kind: Secret');
   });

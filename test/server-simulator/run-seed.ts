@@ -132,8 +132,11 @@ function createWorld(seed: number, options: RunOptions): World {
 async function runWorkloads(run: Run, chosen: typeof workloads): Promise<void> {
   const { seed, world, parts } = run;
   await withoutDelays(world, async () => {
+    const origin = chosen.find((workload) => workload.origin !== undefined)?.origin;
+    Object.assign(globalThis, { initialFactVersion: origin?.factVersion });
     await world.cluster.open();
     watchRoutes(world);
+    await origin?.upgrade(world, createRandom('upgrade', seed));
     await world.settle();
     if (world.namespace !== undefined) await world.write(`sys/namespaces/${world.namespace}`, {}, inRoot);
     for (const { name, setUp } of chosen) parts.set(name, await setUp(world, createRandom('setup', seed, name)));

@@ -8,6 +8,11 @@ export interface Workload {
   readonly isAlways?: boolean;
   /** How often seeds draw it in addition to its turn in each cycle, relative to the others. The default is 1. */
   readonly weight?: number;
+  /** Starts the cluster at an earlier fact version. `upgrade` runs before every `setUp`, and must end at the newest. */
+  readonly origin?: {
+    readonly factVersion: number;
+    readonly upgrade: (world: World, random: SeededRandom) => Promise<void>;
+  };
   /** Creates the workload's mounts and roles. No fault occurs meanwhile, and no rollback undoes them. */
   readonly setUp: (world: World, random: SeededRandom) => Promise<WorkloadRun>;
 }

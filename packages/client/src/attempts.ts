@@ -348,7 +348,6 @@ export class RequestRetrier {
 
 /**
  * Starts an attempt. `abandon` makes its result `unknown`, and cancels it. A cancelled attempt leaves the node's queue.
- * Before fact version 14, nothing else stops it from replacing its retry's credential.
  */
 function startAttempt<Data>(
   send: RequestAttemptSender<Data>,

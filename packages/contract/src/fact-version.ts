@@ -7,6 +7,12 @@ import { LockstepError } from './errors.ts';
  */
 export const newestFactVersion = 15;
 
+/**
+ * The oldest fact version at which this build writes. A node raises the version before it, that of 0.1.0-rc.2, ahead of
+ * its first write. Handlers therefore need no check for the features of this version or an earlier one.
+ */
+export const oldestWrittenFactVersion = 14;
+
 /** The oldest fact version that this build applies. A node refuses a state or a log entry below it. */
 export const oldestFactVersion = 12;
 

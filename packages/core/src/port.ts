@@ -187,10 +187,6 @@ export interface PeerMessageCipher {
   readonly open: (position: Uint8Array, sealed: Uint8Array) => Uint8Array | undefined;
   /** Computes a MAC that is the same on every unsealed member, including one that has missed key rotations. */
   readonly mac: (message: Uint8Array) => Uint8Array;
-  /**
-   * The cipher of the builds that support only fact versions below `replacedInVersion`, if it differs from this one.
-   */
-  readonly legacy?: (Pick<PeerMessageCipher, 'seal' | 'open'> & { readonly replacedInVersion: number }) | undefined;
 }
 
 /** The peer that will download a snapshot. */

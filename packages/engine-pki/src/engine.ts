@@ -41,7 +41,6 @@ import {
   rotationStorageKey,
   tidyStatusKey,
 } from './keys.ts';
-import { withMlDsaUpgradeCheck } from './ml-dsa-upgrade.ts';
 import { ocspRoutes } from './revocation/ocsp-responder.ts';
 import { readCrlRoutes, rotateCrlRoutes } from './revocation/read-crl.ts';
 import { revokeRoute } from './revocation/revoke-certificate.ts';
@@ -137,7 +136,7 @@ export const pki: Engine = defineEngine<PkiFact>({
     ...acmeRoutes,
     ...storedIssuerImportRoutes,
     importCertificatesRoute,
-  ].map((row) => ({ ...row, handle: withRevocationEvents(withCrlRotation(withMlDsaUpgradeCheck(row.handle))) })),
+  ].map((row) => ({ ...row, handle: withRevocationEvents(withCrlRotation(row.handle)) })),
   apply: applyPkiFact,
   restore: restorePkiMount,
   repeatsLostFact,

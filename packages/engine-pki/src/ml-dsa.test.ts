@@ -1,16 +1,13 @@
 // The tests with OpenSSL and OpenBao are in test/integration/api/pki.
-import { randomBytes, X509Certificate } from 'node:crypto';
-import { tryEngine } from '@lockstep/contract/try-engine';
+import { X509Certificate } from 'node:crypto';
 import { readKeyUsage } from '@lockstep/x509/extensions';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
-import { beforeAll, describe, expect, test } from 'vitest';
-import { pki } from './engine.ts';
+import { expect, test } from 'vitest';
 import {
   createTestPkiMount,
   getStringField,
   issue,
   parseIssuedCertificate,
-  type RawFields,
   type TestPkiMount,
 } from './pki-mount.fixture.ts';
 import { dayMs, issueLeaf, readRoots, TestNamespace } from './rotation/rotation.fixture.ts';
@@ -21,36 +18,6 @@ const mlDsa = { key_type: 'mldsa' };
 async function createCsr(mount: TestPkiMount, key_bits: number): Promise<string> {
   return getStringField(await issue(mount, { ...name, ...mlDsa, key_bits }, 'intermediate/generate/internal'), 'csr');
 }
-
-describe('before the upgrade is finished', () => {
-  let root: RawFields;
-  let csr: string;
-  beforeAll(async () => {
-    const other = await createTestPkiMount();
-    root = await issue(other, { common_name: 'Other', ...mlDsa }, 'root/generate/exported');
-    csr = await createCsr(other, 44);
-  });
-
-  test.each<[string, () => RawFields]>([
-    ['root/generate/internal', () => ({ ...name, ...mlDsa })],
-    ['keys/generate/internal', () => mlDsa],
-    ['keys/import', () => ({ pem_bundle: root['private_key'] })],
-    ['issuers/import/cert', () => ({ pem_bundle: root['certificate'] })],
-    ['import/certs', () => ({ certificates: [{ certificate: root['certificate'] }] })],
-    ['roles/web', () => mlDsa],
-    ['issue/web', () => ({ ...name, ...mlDsa })],
-    ['sign/web', () => ({ csr })],
-    ['sign-many/web', () => ({ requests: [{ csr }] })],
-    ['root/sign-intermediate', () => ({ csr, ttl: '1h' })],
-    ['root/sign-self-issued', () => ({ certificate: root['certificate'] })],
-  ])('%s stores nothing that an older node could not read', async (path, buildFields) => {
-    const mount = tryEngine(pki, { random: randomBytes, factVersion: 13 });
-    await mount.request('write', 'root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '720h' });
-    await mount.request('write', 'roles/web', { allow_any_name: true, key_type: 'any', ttl: '1h' });
-    await mount.request('write', 'issue/web', name);
-    await expect(mount.request('write', path, buildFields())).rejects.toThrow('ML-DSA key needs a finished upgrade');
-  });
-});
 
 test('a role accepts only a parameter set, and defaults to 44', async () => {
   const mount = await createTestPkiMount();

@@ -15,7 +15,6 @@ import { zoneRoutes } from './zones.ts';
 
 export const publicCa: Engine = defineEngine<PubliccaFact>({
   kind: 'public-ca',
-  since: 14,
   description: 'Certificates from a public CA',
   irreplaceableLists: { accounts: 'account keys', zones: 'DNS credentials', certificates: 'private keys' },
   facts: publiccaFacts,

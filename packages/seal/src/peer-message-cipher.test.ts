@@ -85,16 +85,3 @@ test('a MAC survives key rotation, and depends on the message, the keys and the 
   expect(mac(original)).not.toEqual(mac(ahead));
   expect(mac(clone)).not.toEqual(mac(original));
 });
-
-test('only the legacy cipher decrypts the messages of an older build', async () => {
-  const [older, newer] = (await createMembers()).barriers;
-  const sealed = getSealer(older).legacy.seal(place, message);
-  expect(getSealer(newer).open(place, sealed)).toBeUndefined();
-  expect(getSealer(newer).legacy.open(place, sealed)).toEqual(message);
-});
-
-test("a message in a restored copy's legacy cipher does not decrypt in the original cluster", async () => {
-  const [original, clone] = (await createMembers('c2')).barriers;
-  const proof = getSealer(clone).legacy.seal(place, new Uint8Array(0), 'first');
-  expect(getSealer(original).open(place, proof)).toBeUndefined();
-});

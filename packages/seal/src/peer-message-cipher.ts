@@ -10,9 +10,6 @@ import type { RecordSealer } from './record-sealer.ts';
  */
 export const peerMessagesPerDerivedKeyMax = 4096;
 
-/** The first fact version at which every member binds its messages to its own cluster ID. */
-const boundMessagesFactVersion = 14;
-
 interface Batch {
   readonly sealer: RecordBatchEncryptor;
   sealed: number;
@@ -25,12 +22,6 @@ interface Batch {
  * associated data, so that nobody can relay a message, and with it a proof of the keys, from one cluster to the other.
  */
 export class PeerMessageCipher {
-  /** The cipher of 0.1.0-rc.2, which does not add the cluster's ID. */
-  readonly legacy: Pick<PeerMessageCipher, 'seal' | 'open'> & { readonly replacedInVersion: number } = {
-    replacedInVersion: boundMessagesFactVersion,
-    seal: (associatedData, plaintext, keyVersion) => this.#seal(associatedData, plaintext, keyVersion),
-    open: (associatedData, sealed) => this.#open(associatedData, sealed),
-  };
   readonly #records: RecordSealer;
   readonly #clusterId: string;
   #keyring: Keyring;
@@ -60,14 +51,11 @@ export class PeerMessageCipher {
    * node has. That key is never rotated, so use it only for messages without secrets.
    */
   seal(associatedData: Uint8Array, plaintext: Uint8Array, keyVersion?: 'first'): Uint8Array {
-    return this.#seal(this.#bindToCluster(associatedData), plaintext, keyVersion);
-  }
-
-  #seal(associatedData: Uint8Array, plaintext: Uint8Array, keyVersion: 'first' | undefined): Uint8Array {
-    if (keyVersion === 'first') return this.#records.startBatch(1).seal(associatedData, plaintext);
+    const bound = this.#bindToCluster(associatedData);
+    if (keyVersion === 'first') return this.#records.startBatch(1).seal(bound, plaintext);
     const batch = this.#currentBatch();
     batch.sealed++;
-    return batch.sealer.seal(associatedData, plaintext);
+    return batch.sealer.seal(bound, plaintext);
   }
 
   /**
@@ -75,12 +63,8 @@ export class PeerMessageCipher {
    * match.
    */
   open(associatedData: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
-    return this.#open(this.#bindToCluster(associatedData), sealed);
-  }
-
-  #open(associatedData: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
     try {
-      return this.#records.open(associatedData, sealed);
+      return this.#records.open(this.#bindToCluster(associatedData), sealed);
     } catch (error) {
       if (error instanceof LockstepError) return undefined;
       throw error;

@@ -9,11 +9,16 @@ import { getServerProgram, installRevision } from '../../support/install-revisio
 import { waitUntil } from '../../support/wait.ts';
 
 /** Advance it after each release, and replace the table in new-features.ts. */
-const previousRelease = { name: '0.1.0-rc.2', commit: '9727c3136e88eb39951e20e6b6925705fcd3972f' };
+const previousRelease: Release = { name: '0.1.0-rc.3', commit: '3e82e1b45575a992862799e982a672c0d39661ee' };
+
+export interface Release {
+  readonly name: string;
+  readonly commit: string;
+}
 
 /** An installed checkout of one version. */
 export interface Build {
-  /** The version. */
+  /** The version. This tree has that of the previous release until the next one is prepared. */
   readonly name: string;
   readonly checkout: string;
   /** The file that starts a node. A build can therefore be the options of `TestNode.open`. */
@@ -35,13 +40,14 @@ export interface ScenarioOptions extends Builds {
 /** Builds the previous release from the repository's history, in a folder that must not exist. */
 export function installBuilds(folder: string): Builds {
   return {
-    previous: {
-      name: previousRelease.name,
-      checkout: folder,
-      program: installRevision(previousRelease.commit, folder),
-    },
+    previous: installRelease(previousRelease, folder),
     current: { name: version, checkout: repositoryRoot, program: getServerProgram(repositoryRoot) },
   };
+}
+
+/** Builds a release from the repository's history, in a folder that must not exist. */
+export function installRelease({ name, commit }: Release, folder: string): Build {
+  return { name, checkout: folder, program: installRevision(commit, folder) };
 }
 
 /** Creates the first node of an empty cluster with the CLI of `build`, and starts the cluster. */

@@ -9,10 +9,12 @@ import { installBuilds } from './builds.ts';
 import { restoreAcrossBuilds } from './restore-across-builds.ts';
 import { transferSnapshots } from './transfer-snapshots.ts';
 import { upgradeCluster } from './upgrade-cluster.ts';
+import { upgradeFromRc2 } from './upgrade-from-rc2.ts';
 import { upgradeUpNode } from './upgrade-up-node.ts';
 
 const scenarios = new Map([
   ['cluster', upgradeCluster],
+  ['rc2', upgradeFromRc2],
   ['up', upgradeUpNode],
   ['transfers', transferSnapshots],
   ['restores', restoreAcrossBuilds],

@@ -18,7 +18,6 @@ export async function transferSnapshots({ previous, current, directory, report }
   const second = await cluster.createNode('node-2', { program: current.program });
   await joinThenRepair(second, first);
   report('a node of the new build joined and was repaired with snapshots of the old build');
-  // The first node keeps its build and its vote, because a learner of 0.1.0-rc.2 needs such a voter.
   await second.waitUntilVoter(first);
   await makeLeader(cluster, second);
   await joinThenRepair(await cluster.createNode('node-3', { program: previous.program }), second);

@@ -81,7 +81,6 @@ export async function upgradeCluster(options: ScenarioOptions): Promise<void> {
   await makeLeader(cluster, first);
   const usedAfterRevert = await createObjects('reverted', { writer: second, reader: third }, servers);
   await requireSame(run, [usedAfterRevert, usedAfterFinish]);
-  await chainHostLogins(second);
   await assert.rejects(lockstep(run, current, 'upgrade finish'), new RegExp(`node-3 runs ${previous.name}.*update it`));
   await waitForVersionHistory(run);
   await requireUndisturbed(run, `${current.name} has created objects, as the leader of a node of ${previous.name}`);
@@ -176,7 +175,7 @@ async function requireSame({ cluster }: Run, sets: readonly Objects[], state = {
 
 /** Fails if an engine or an auth method of the previous release is missing from the objects. */
 async function requireEveryMountType(node: TestNode, { paths }: Objects): Promise<void> {
-  // A mount table has the type `kv` for both versions. `public-ca` is new.
+  // A mount table has the type `kv` for both versions. `public-ca` would need an ACME server.
   const types = new Set(['kv-v1', 'kv-v2', 'public-ca']);
   for (const path of paths.filter((one) => /\/sys\/(mounts|auth)$/.test(one)))
     for (const { type } of Object.values(await node.client.read<{ type: string }[]>(path))) types.add(type);
@@ -184,30 +183,14 @@ async function requireEveryMountType(node: TestNode, { paths }: Objects): Promis
   assert.deepEqual(missing, []);
 }
 
-/**
- * Lets each host issue the next one's secret ID. The last login then has the links of a host that has enrolled itself,
- * for which the new build could record `enrollment_logins`.
- */
-async function chainHostLogins({ client: root }: TestNode): Promise<void> {
-  const role = 'auth/approle/role/hosts-chained';
-  await root.write('sys/policies/acl/chained', { policy: `path "${role}/secret-id" { capabilities = ["update"] }` });
-  await root.write(role, { role_id: 'chained', token_policies: 'chained', alias_from_metadata: 'host' });
-  let client = root;
-  for (const host of ['a', 'b', 'c', 'd']) {
-    const secret_id = await client.write(`${role}/secret-id`, { metadata: JSON.stringify({ host }) }, 'data.secret_id');
-    client = await root.obtainToken('auth/approle/login', { role_id: 'chained', secret_id });
-  }
-  await client.read('auth/token/lookup-self');
-  // A report makes the nodes store their uses.
-  await root.read('sys/access/unused');
-}
-
 async function waitForVersionHistory({ cluster, previous, current }: Run): Promise<void> {
+  const versions = [...new Set([previous.name, current.name])];
   for (const { client } of cluster.nodes) {
     const read = (field: string): Promise<string[]> => client.read('sys/version-history?list=true', `data.${field}`);
-    await waitUntil(async () => (await read('keys')).length > 1, 'the version history has a second version');
-    assert.deepEqual(await read('keys'), [previous.name, current.name]);
-    assert.partialDeepStrictEqual(await read('key_info'), { [current.name]: { previous_version: previous.name } });
+    await waitUntil(async () => (await read('keys')).length >= versions.length, 'the history has each version');
+    assert.deepEqual(await read('keys'), versions);
+    if (current.name !== previous.name)
+      assert.partialDeepStrictEqual(await read('key_info'), { [current.name]: { previous_version: previous.name } });
   }
 }
 

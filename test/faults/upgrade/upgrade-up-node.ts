@@ -14,6 +14,7 @@ import { waitUntil } from '../../support/wait.ts';
 import { enableDatabase, startApplication } from './application.ts';
 import { type Build, buildEnvironment, type ScenarioOptions } from './builds.ts';
 import { LoggedProcess } from './logged-process.ts';
+import { prepareNewFeatures, requireFeaturesRefused, useNewFeatures } from './new-features.ts';
 import { WriteWorkload } from './write-load.ts';
 
 const run = promisify(execFile);
@@ -42,6 +43,7 @@ export async function upgradeUpNode({ previous, current, directory, report }: Sc
   };
   const admin = new TestClient(server, { token: (await lockstep('token create --policy=admin --field=token')).trim() });
   await enableDatabase(admin, postgresql);
+  await prepareNewFeatures(admin);
   // The application has the context's token, as in the guides.
   const application = resources.use(await startApplication({ cli: [installed], settings, directory, postgresql }));
   const target = { name: 'the node', isRunning: true, call: admin.call.bind(admin) };
@@ -70,11 +72,11 @@ export async function upgradeUpNode({ previous, current, directory, report }: Sc
   await lockstep(`snapshot save ${join(directory, 'before-upgrade.snapshot')}`);
   await installForUser(current, home);
   await restart(installed, current);
-  await assert.rejects(lockstep('secrets enable public-ca'), /run lockstep upgrade finish/);
+  await requireFeaturesRefused(admin);
   await restart(earlierProgram, previous);
   await restart(installed, current);
   assert((await lockstep('upgrade finish')).includes(`uses fact version ${newestFactVersion}. No upgrade is pending`));
-  await lockstep('secrets enable public-ca');
+  await useNewFeatures(admin);
   await restart(installed, current, async () => {
     const outdated = spawnUp(earlierProgram);
     await waitUntil(() => outdated.exit !== undefined, `${previous.name} exits`);

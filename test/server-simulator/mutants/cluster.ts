@@ -2,6 +2,12 @@ import type { MutantRow } from '../mutant.ts';
 
 export const mutants: readonly MutantRow[] = [
   [
+    'write-at-fact-version-13',
+    'upgrade',
+    'upgrade/not-raised',
+    ['/replication/raise-fact-version.ts', 'machine.neededVersion() === rc2FactVersion', 'false'],
+  ],
+  [
     'restore-discards-snapshot-ca',
     'cluster-ca',
     'cluster-ca/not-retained',

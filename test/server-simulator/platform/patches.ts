@@ -28,6 +28,12 @@ patchSources([
     from: 'const kept = this.#results.get(key);',
     to: publish('kept-result', '{ key, kept: kept && this.isCurrent(kept) ? kept.value : undefined, compute }'),
   },
+  // A workload with an `origin` chooses the fact version of the new cluster.
+  {
+    module: '/routes/initialize-cluster.ts',
+    from: 'encodeFactVersionUpgrade(newestFactVersion)',
+    to: 'encodeFactVersionUpgrade(globalThis.initialFactVersion ?? newestFactVersion)',
+  },
   // Apply yields within ordinary entries, so that unfinished ones meet faults.
   { module: '/server/src/limits.ts', from: '20 * applyWorkPerMs', to: '200' },
   // A run is too short for the real interval, and evictions must occur during deliveries and faults.

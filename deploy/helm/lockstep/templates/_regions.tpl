@@ -12,7 +12,7 @@
 {{- if and (or $primary (eq (len $names) 2)) (not (has $primary $names)) -}}
 {{- fail (printf "server.initialPrimaryRegion must be one of %s" (join ", " $names)) -}}
 {{- end -}}
-{{- if not (or $server.autoJoinSecretName $server.gatherSecretName) -}}
+{{- if not $server.autoJoinSecretName -}}
 {{- fail "server.autoJoinSecretName is required, because all regions need the same secret" -}}
 {{- end -}}
 {{- $own := get $server.regions $server.region -}}

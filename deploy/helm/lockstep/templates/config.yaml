@@ -25,7 +25,7 @@ data:
   cluster.yaml: |
     {{- toYaml . | nindent 4 }}
   {{- end }}
-{{- if not (or .Values.server.autoJoinSecretName .Values.server.gatherSecretName) }}
+{{- if not .Values.server.autoJoinSecretName }}
 {{- $name := printf "%s-auto-join" (include "lockstep.name" .) }}
 {{- /* An upgrade copies the secret from its former name. */}}
 {{- $former := lookup "v1" "Secret" .Release.Namespace (printf "%s-gather" (include "lockstep.name" .)) }}

@@ -91,7 +91,7 @@ spec:
         - name: config
           configMap: { name: {{ include "lockstep.name" . }} }
         - name: auto-join
-          secret: { secretName: {{ .Values.server.autoJoinSecretName | default .Values.server.gatherSecretName | default (printf "%s-auto-join" (include "lockstep.name" .)) }}, defaultMode: 0400 }
+          secret: { secretName: {{ .Values.server.autoJoinSecretName | default (printf "%s-auto-join" (include "lockstep.name" .)) }}, defaultMode: 0400 }
         {{- range .Values.server.extraVolumes }}
         - name: userconfig-{{ .name }}
           {{- if eq .type "secret" }}

@@ -3,6 +3,7 @@ import type { NodeOptions } from '../node-options.ts';
 import type { PeerMessage, PeerTransport } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Membership, Message } from '../raft/types.ts';
+import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import { type PeerStatusLookup, EncryptedPeerChannel } from '../proposals/encrypted-channel.ts';
 import type { DiskRollbackClaimVerdict } from '../disk/quarantine.ts';
 import { dispatchPeerMessage, type PeerMessageHandlers } from './dispatch.ts';
@@ -11,7 +12,7 @@ import { computeHighestAcceptedRaftTerm, findProtocolViolation } from './validat
 import { PeerInbox } from './inbox.ts';
 import { PeerOutbox } from './outbox.ts';
 import { checkUnauthenticatedLeaderMessage } from './unproven-leader.ts';
-import { isAllowedFromUnprovenLearner, listKnownVoters, mayBeVoter } from './unproven-learner.ts';
+import { isAllowedFromUnprovenLearner, mayBeVoter } from './unproven-learner.ts';
 
 export interface PeerMessengerOptions
   extends Pick<NodeOptions, 'id' | 'machine' | 'clock' | 'log' | 'stored' | 'members'> {
@@ -19,7 +20,7 @@ export interface PeerMessengerOptions
   readonly membership: () => Membership;
   readonly peers: () => PeerTransport;
   readonly receivers: () => PeerMessageHandlers;
-  readonly reports: () => PeerStatusLookup;
+  readonly reports: () => PeerStatusLookup & Pick<DiskHealthMonitor, 'getReport'>;
   readonly enter: (run: () => void) => void;
 }
 
@@ -42,8 +43,6 @@ export class PeerMessenger {
     this.#sealed = new EncryptedPeerChannel({
       ...options,
       forgeries: this.forgeries,
-      mayBeVoter: (peer) => this.#mayBeVoter(peer),
-      listVoters: () => listKnownVoters(options.membership(), options.members),
       send: (to, messages) => options.peers().send(to, messages),
       deliverLocally: (from, message) => options.enter(() => dispatchPeerMessage(options.receivers(), from, message)),
       onRequestWhileSealed: (requester) => options.receivers().onPeerRequest(requester),

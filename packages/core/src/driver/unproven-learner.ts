@@ -18,17 +18,10 @@ export function mayBeVoter(
   contacts: readonly Pick<PeerAddress, 'node'>[],
   getReport: (node: NodeId) => Pick<MemberStatusReport, 'voters'> | undefined,
 ): boolean {
-  const trusted = listKnownVoters(membership, contacts);
-  if (trusted.includes(node) || membership.votersOutgoing.includes(node)) return true;
+  const { voters, votersOutgoing } = membership;
+  const trusted = voters.length === 0 ? contacts.map((contact) => contact.node) : voters;
+  if (trusted.includes(node) || votersOutgoing.includes(node)) return true;
   return trusted.some((voter) => getReport(voter)?.voters?.includes(node) === true);
-}
-
-/** Returns the voters in this node's membership, or a joining node's contacts. See {@link mayBeVoter}. */
-export function listKnownVoters(
-  { voters }: Membership,
-  contacts: readonly Pick<PeerAddress, 'node'>[],
-): readonly NodeId[] {
-  return voters.length === 0 ? contacts.map((contact) => contact.node) : voters;
 }
 
 /**

@@ -32,12 +32,10 @@ function createEndpoint(id: NodeId, runs: ReadonlyMap<NodeId, number>): Endpoint
     id,
     machine,
     forgeries: new ForgedMessageCounter({ clock, log: (event) => logged.push(event) }),
-    reports: () => ({ getRunId: (node) => runs.get(node), isTrusted: () => true, getReport: () => undefined }),
+    reports: () => ({ getRunId: (node) => runs.get(node), isTrusted: () => true }),
     send: (_to, messages) => sent.push(...messages),
     deliverLocally: (_from, message) => received.push(message),
     onRequestWhileSealed: (peer) => transferTargets.push(peer),
-    mayBeVoter: () => true,
-    listVoters: () => [...runs.keys()],
   });
   return { messages, machine, sent, received, transferTargets, logged };
 }
@@ -139,28 +137,3 @@ test.each([
   machine.isSealed = false;
   expect(messages.hasProvenKeys(leader)).toBe(expected);
 });
-
-test.each([
-  [13, 'accepts'],
-  [14, 'rejects'],
-])('at fact version %i, a cluster %s a message in the cipher of an older build', (factVersion, outcome) => {
-  const { messages, machine } = createEndpoint(leader, runs);
-  useOlderCipher(machine, () => factVersion);
-  expect(messages.receive(requester, sealRequest())).toEqual(outcome === 'accepts' ? request : undefined);
-});
-
-test('a retired cipher stays retired while the state is unreadable', () => {
-  const { messages, machine } = createEndpoint(leader, runs);
-  let factVersion = 14;
-  useOlderCipher(machine, () => factVersion);
-  messages.greeting(requester);
-  factVersion = 0;
-  expect(messages.receive(requester, sealRequest())).toBeUndefined();
-});
-
-/** Makes the cipher of `sealRequest` the machine's legacy cipher. */
-function useOlderCipher(machine: TestStateMachine, neededVersion: () => number): void {
-  const older = machine.memberSealer() ?? expect.unreachable();
-  const current = { ...older, open: () => undefined, legacy: { ...older, replacedInVersion: 14 } };
-  Object.assign(machine, { memberSealer: () => current, neededVersion });
-}

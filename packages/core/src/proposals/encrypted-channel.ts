@@ -1,12 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ForgedMessageCounter } from '../driver/forgery-counter.ts';
-import type { MemberStatusReport } from '../members/member-reports.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { LeaderResponse } from '../peers/leader-messages.ts';
 import { decodeMessages, encodeMessages } from '../peers/peer-codec.ts';
 import type { PeerMessage, EncryptablePeerMessage } from '../peers/peers.ts';
-import type { PeerMessageCipher } from '../port.ts';
 
 type Sealed = Extract<PeerMessage, { kind: 'sealed' }>;
 
@@ -18,16 +16,10 @@ export interface EncryptedPeerChannelOptions extends Pick<NodeOptions, 'id' | 'm
   readonly deliverLocally: (from: NodeId, message: PeerMessage) => void;
   /** Called when this node is sealed and receives an encrypted request, which suggests that the sender is unsealed. */
   readonly onRequestWhileSealed: (requester: NodeId) => void;
-  /** Returns whether the peer is a voter, or a voter confirms that it has become one. */
-  readonly mayBeVoter: (peer: NodeId) => boolean;
-  /** Returns the voters that this node knows. */
-  readonly listVoters: () => readonly NodeId[];
 }
 
 /** Information derived from the nodes' status reports. */
 export interface PeerStatusLookup {
-  /** Returns a node's latest report, or undefined if it is missing, stale or untrusted. */
-  readonly getReport: (node: NodeId) => MemberStatusReport | undefined;
   /** Returns the random id of a node's current process, or undefined before its first report. */
   readonly getRunId: (node: NodeId) => number | undefined;
   /** Returns false if the node's disk was rolled back to an older copy, or its software is too old for the cluster. */
@@ -54,15 +46,11 @@ export class EncryptedPeerChannel {
   /** Last process id and sequence number from each sender, for replay protection. */
   readonly #lastReceived = new Map<NodeId, { readonly run: number; readonly sequence: number }>();
   readonly #provenPeers = new Set<NodeId>();
-  /** Peers that have used the current cipher, which is bound to this cluster's ID. */
-  readonly #boundPeers = new Set<NodeId>();
   /** The last key proof on each connection that arrived while this node was sealed. */
   readonly #unverifiedProofs = new Map<NodeId, Sealed>();
   /** Peers that have confirmed, using the cluster keys, that the local disk was not rolled back. */
   readonly #vouched = new Set<NodeId>();
   #sequence = 0;
-  /** The cluster's fact version when this node could last read it, or 0. */
-  #factVersion = 0;
 
   constructor(options: EncryptedPeerChannelOptions) {
     this.#options = options;
@@ -99,12 +87,12 @@ export class EncryptedPeerChannel {
   }
 
   #greet(to: NodeId, toRun: number): readonly PeerMessage[] {
-    const { id: from } = this.#options;
+    const { id: from, machine } = this.#options;
     const sequence = ++this.#sequence;
     const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
     // Encrypt with the oldest cluster key. A lagging follower may lack the newer keys, and accepts them from the leader
     // only after it has verified this message.
-    const sealed = associatedData && this.#selectCipher(to)?.seal(associatedData, new Uint8Array(0), 'first');
+    const sealed = associatedData && machine.memberSealer()?.seal(associatedData, new Uint8Array(0), 'first');
     return sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about: 'key-proof', id: 0, sealed }];
   }
 
@@ -125,12 +113,12 @@ export class EncryptedPeerChannel {
    * connection needs a new proof.
    */
   hasProvenKeys(node: NodeId): boolean {
-    if (this.#provenPeers.has(node)) return this.#acceptsCipherOf(node);
+    if (this.#provenPeers.has(node)) return true;
     // The next proof can be a second away. Until then, the leader's membership changes would count as forgeries.
     const proof = this.#unverifiedProofs.get(node);
     this.#unverifiedProofs.delete(node);
     if (proof !== undefined) this.#open(node, proof);
-    return this.#provenPeers.has(node) && this.#acceptsCipherOf(node);
+    return this.#provenPeers.has(node);
   }
 
   /**
@@ -143,26 +131,7 @@ export class EncryptedPeerChannel {
 
   /** Returns whether the peer has proven the keys on any connection since this process started. */
   hasEverProvenKeys(node: NodeId): boolean {
-    return this.#lastReceived.has(node) && this.#acceptsCipherOf(node);
-  }
-
-  /**
-   * Returns whether this node accepts the cipher that the peer has used.
-   *
-   * A message in the legacy cipher could have been relayed from a restored copy of the cluster, so a learner must not
-   * use it after the upgrade. This node's state cannot show that the upgrade is unfinished, because it may lag or be
-   * corrupt. A voter that reports the older build does show it.
-   */
-  #acceptsCipherOf(node: NodeId): boolean {
-    if (this.#boundPeers.has(node)) return true;
-    const legacy = this.#findLegacyCipher();
-    if (legacy === undefined) return false;
-    const { mayBeVoter, listVoters, reports } = this.#options;
-    if (mayBeVoter(node)) return true;
-    return listVoters().some((voter) => {
-      const report = reports().getReport(voter);
-      return report !== undefined && report.build.supportedVersion < legacy.replacedInVersion;
-    });
+    return this.#lastReceived.has(node);
   }
 
   disconnected(node: NodeId): void {
@@ -175,12 +144,12 @@ export class EncryptedPeerChannel {
    * message is sent unencrypted.
    */
   #seal(to: NodeId, message: EncryptablePeerMessage): readonly PeerMessage[] {
-    const { id: from, deliverLocally } = this.#options;
+    const { id: from, machine, deliverLocally } = this.#options;
     const { kind: about } = message;
     const id = 'id' in message ? message.id : 0;
     const sequence = ++this.#sequence;
     const associatedData = this.#buildAssociatedData({ from, to, sequence }, this.#options.reports().getRunId(to));
-    const sealed = associatedData && this.#selectCipher(to)?.seal(associatedData, encodeMessages([message]));
+    const sealed = associatedData && machine.memberSealer()?.seal(associatedData, encodeMessages([message]));
     const proven = sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about, id, sealed } as const];
     // Send a disk rollback notice both encrypted and unencrypted, because a sealed recipient cannot decrypt it.
     if (about === 'rolled-back') return [...proven, message];
@@ -204,11 +173,7 @@ export class EncryptedPeerChannel {
     }
     const decryptFor = (toRun: number | undefined): Uint8Array | undefined => {
       const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
-      if (associatedData === undefined) return undefined;
-      const opened = sealer.open(associatedData, sealed);
-      if (opened === undefined) return this.#findLegacyCipher()?.open(associatedData, sealed);
-      this.#boundPeers.add(from);
-      return opened;
+      return associatedData && sealer.open(associatedData, sealed);
     };
     const greeting = about === 'key-proof' ? decryptFor(0) : undefined;
     const plaintext = greeting ?? decryptFor(reports.getRunId(to));
@@ -216,11 +181,6 @@ export class EncryptedPeerChannel {
     const isValid = about === 'key-proof' ? plaintext?.length === 0 : message?.kind === about;
     if (!isValid || (message !== undefined && 'from' in message && message.from !== from))
       return this.#refuse(from, about, id);
-    if (!this.#acceptsCipherOf(from)) {
-      // This need not be a forgery. The operator may have upgraded every voter before this learner.
-      if (isRequest(about)) send(from, [buildRefusal(about, id)]);
-      return undefined;
-    }
     const run = reports.getRunId(from) ?? 0;
     const last = this.#lastReceived.get(from);
     // Ignore a replayed message without responding. An error response would make the sender assume that its original
@@ -230,23 +190,6 @@ export class EncryptedPeerChannel {
     this.#provenPeers.add(from);
     if (about === 'key-proof' && greeting === undefined) this.#vouched.add(from);
     return message;
-  }
-
-  /** Returns the cipher that node `to` can decrypt, or undefined while this node is sealed. */
-  #selectCipher(to: NodeId): Pick<PeerMessageCipher, 'seal'> | undefined {
-    const legacy = this.#findLegacyCipher();
-    const supportedVersion = legacy && this.#options.reports().getReport(to)?.build.supportedVersion;
-    const needsLegacy = legacy !== undefined && (supportedVersion ?? 0) < legacy.replacedInVersion;
-    return needsLegacy ? legacy : this.#options.machine.memberSealer();
-  }
-
-  /** Returns the cipher of older builds, for as long as the cluster may have members that run one. */
-  #findLegacyCipher(): PeerMessageCipher['legacy'] {
-    const { machine } = this.#options;
-    const legacy = machine.memberSealer()?.legacy;
-    // A state that has become unreadable reports version 0. That must not bring the cipher back.
-    this.#factVersion = machine.neededVersion?.() || this.#factVersion;
-    return legacy !== undefined && this.#factVersion < legacy.replacedInVersion ? legacy : undefined;
   }
 
   #refuse(from: NodeId, about: Sealed['about'], id: number): undefined {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { findReservation, isReservedInRc2 } from './reserved-variables.ts';
+import { findReservation } from './reserved-variables.ts';
 
 const split = (names: string): readonly string[] => names.split(/\s+/);
 
@@ -46,10 +46,4 @@ it('ignores case on Windows, and reserves its own variables there', () => {
   const isReserved = (name: string): boolean => findReservation({ name, value: 'a.b' }, true) !== undefined;
   expect(split('Path node_options env ComSpec PATHEXT COMPLUS_X').filter((name) => !isReserved(name))).toEqual([]);
   expect(split('node_env PythonUnbuffered').filter(isReserved)).toEqual([]);
-});
-
-it('knows the names that 0.1.0-rc.2 refuses', () => {
-  expect(split('ENV GIT_SHA JAVA_OPTS NODE_ENV LD_SDK_KEY PORT JUPYTER_CONFIG_DIR').filter(isReservedInRc2)).toEqual(
-    split('ENV GIT_SHA JAVA_OPTS'),
-  );
 });

@@ -32,7 +32,7 @@ export function findReservation({ name, value }: VariableAssignment, isWindows =
   if (harmlessValue !== undefined && (value === undefined || harmlessValue.test(value))) return undefined;
   if (matches(systemNames) || (isWindows && matches(windowsNames))) return 'system';
   if (controlsShell(isWindows ? name.toUpperCase() : name, value)) return 'shell';
-  if (matches(runtimeNames) || matches(runtimeNamesAfterRc2)) return 'runtime';
+  if (matches(runtimeNames)) return 'runtime';
   if (matches(credentialsAndLabels) || matches(harmlessSettings)) return undefined;
   if (matches(systemFamilies)) return 'system';
   if (matches(numericLimits) && (value === undefined || /^\d+$/.test(value))) return undefined;
@@ -50,17 +50,6 @@ export function describeReserved(names: readonly string[]): string {
   const list = names.slice(0, listedNamesMax).join(', ') + (names.length > listedNamesMax ? ' and more' : '');
   const clause = names.length === 1 ? 'is reserved because it' : 'are reserved because they';
   return `${list}, which ${clause} can make a program load other code`;
-}
-
-/**
- * Reports whether 0.1.0-rc.2 refuses a definition that names this variable. That version has the same lists, apart from
- * the harmless ones and `runtimeNamesAfterRc2`. A name that is added to another list only delays such a definition
- * until the upgrade is finished.
- */
-export function isReservedInRc2(name: string): boolean {
-  const isListed = [systemNames, runtimeNames].some(({ exact }) => exact.test(name));
-  const isInFamily = [systemFamilies.exact, runtimeFamilies.exact, npmSettings].some((family) => family.test(name));
-  return isListed || (isInFamily && !credentialsAndLabels.exact.test(name));
 }
 
 /** Maximum names in a message. A secret can have thousands. */
@@ -95,9 +84,8 @@ const runtimeNames = listNames(
   'PHPRC|PHP_INI_SCAN_DIR|CLASSPATH|(MAVEN|GRADLE|CATALINA)_OPTS|BUNDLE_(GEMFILE|PATH)|GO(FLAGS|PROXY|ROOT|TOOLCHAIN|ENV)',
   'SSL_CERT_(FILE|DIR)|SSLKEYLOGFILE|(AWS|CURL|REQUESTS)_CA_BUNDLE|CURL_HOME|(HTTPS?|ALL)_PROXY|(https?|all)_proxy',
   'KUBECONFIG|DOCKER_(HOST|CONFIG)|AWS_(CONFIG_FILE|SHARED_CREDENTIALS_FILE|ENDPOINT_URL\\w*)',
+  'JUPYTER_(CONFIG_DIR|CONFIG_PATH|DATA_DIR|PATH)|IPYTHONDIR',
 );
-
-const runtimeNamesAfterRc2 = listNames('JUPYTER_(CONFIG_DIR|CONFIG_PATH|DATA_DIR|PATH)|IPYTHONDIR');
 
 // Loaders, runtimes and package managers add variables with each release, so all of their names are reserved.
 const systemFamilies = listNames('(LD|DYLD|GLIBC|OPENSSL|BASH|XDG|SYSTEMD)_\\w+');

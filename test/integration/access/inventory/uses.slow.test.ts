@@ -487,7 +487,7 @@ test('does not read the record of every host again for each change of an impact 
   expect((await countReads()) - withoutHosts).toBeLessThan(10 * hosts.length);
 });
 
-test('stores no enrollment logins before the upgrade is finished, because 0.1.0-rc.2 would drop them', async () => {
+test('stores enrollment logins in a cluster that 0.1.0-rc.2 left', async () => {
   const old = await openRestoreTestNode();
   onTestFinished(old.close);
   const { runtime } = old.node;
@@ -498,9 +498,7 @@ test('stores no enrollment logins before the upgrade is finished, because 0.1.0-
     return (await toArray(iterateCallers(runtime, rootNamespace))).find(({ id }) => id === host)?.enrollmentLogins;
   };
   expect(runtime.factVersion).toBe(13);
-  expect(await store('before')).toEqual([]);
-  await old.ask({ operation: 'write', path: 'sys/cluster/upgrade' });
-  expect(await store('after')).toEqual(['login']);
+  expect(await store('first')).toEqual(['login']);
 });
 
 test('records a use again after a restore', async () => {

@@ -3,7 +3,6 @@ import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { raftTermMax } from '@lockstep/core/limits';
 import { encodeMembershipChange } from '@lockstep/core/raft/membership-codec';
 import type { Message } from '@lockstep/core/raft/types';
-import { StateDb } from '@lockstep/storage/state-db';
 import { expect, test } from 'vitest';
 import { TestCluster } from '../../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../../support/cluster/test-node.ts';
@@ -86,97 +85,4 @@ test('the contacts of a joining node omit an unproven learner, which could send 
   const { members } = await voter.data('POST', 'sys/cluster/admit', request);
 
   expect(members).toEqual([expect.objectContaining({ id: voter.id })]);
-});
-
-test.each([
-  ['intact', false],
-  ['corrupt', true],
-])("after the upgrade, a node whose state is %s rejects a proof in rc.2's cipher", async (_state, isCorrupt) => {
-  await using cluster = await TestCluster.start({ hasTls: true, isInProcess: true, nodes: 3 });
-  await using learner = await HostileLearner.join(cluster, 99);
-  const leader = await cluster.waitForLeader();
-  const target = cluster.nodes.find((node) => node !== leader) ?? expect.unreachable();
-  const { context } = target.server;
-  const { consensus, sealController } = context;
-  const state = 'state' in context && context.state instanceof StateDb ? context.state : expect.unreachable();
-  const to = NodeId(target.id);
-  // A restored copy that runs rc.2 has the same keys, and makes this proof for a member with the target's ID.
-  const cipher = sealController.barrier.memberSealer()?.legacy ?? expect.unreachable();
-  const associatedData = Buffer.alloc(40);
-  for (const [at, value] of [learner.id, to, learner.run, 0, 1].entries())
-    associatedData.writeBigUInt64BE(BigInt(value), at * 8);
-  const sealed = cipher.seal(associatedData, new Uint8Array(0), 'first');
-  const proof = { kind: 'sealed', from: learner.id, sequence: 1, about: 'key-proof', id: 0, sealed } as const;
-  await waitUntil(() => {
-    learner.send(to, proof);
-    return readStatus(target).reports.has(learner.id);
-  }, 'the connection');
-  expect(consensus.problems.hasEverProvenKeys(learner.id)).toBe(false);
-
-  if (isCorrupt) state.integrity.markCorrupt('a flipped bit');
-  let isAnswered = false;
-  learner.onMessages = (from, messages) => {
-    isAnswered ||= from === to && messages.some(({ kind }) => kind === 'read-index-reply');
-  };
-  learner.send(to, proof);
-  learner.send(to, { kind: 'read-index', from: learner.id, id: 1, term: Term(0) });
-  await waitUntil(() => isAnswered && state.integrity.corruption === undefined, 'the answer and the repair');
-
-  expect(consensus.problems.hasEverProvenKeys(learner.id)).toBe(false);
-});
-
-test.each([
-  ['intact', false],
-  ['corrupt', true],
-])("a proof in rc.2's cipher does not let a learner lead a node whose state is %s", async (_state, isCorrupt) => {
-  await using cluster = await TestCluster.start({ hasTls: true, isInProcess: true, nodes: 3 });
-  await using learner = await HostileLearner.join(cluster, 99);
-  const leader = await cluster.waitForLeader();
-  const target = cluster.nodes.find((node) => node !== leader) ?? expect.unreachable();
-  const { context } = target.server;
-  const state = 'state' in context && context.state instanceof StateDb ? context.state : expect.unreachable();
-  const to = NodeId(target.id);
-  const cipher = context.sealController.barrier.memberSealer()?.legacy ?? expect.unreachable();
-  const associatedData = Buffer.alloc(40);
-  for (const [at, value] of [learner.id, to, learner.run, 0, 1].entries())
-    associatedData.writeBigUInt64BE(BigInt(value), at * 8);
-  const sealed = cipher.seal(associatedData, new Uint8Array(0), 'first');
-  const proof = { kind: 'sealed', from: learner.id, sequence: 1, about: 'key-proof', id: 0, sealed } as const;
-  await waitUntil(() => {
-    learner.send(to, proof);
-    return readStatus(target).reports.has(learner.id);
-  }, 'the connection');
-
-  // The learner adds herself to the voters, in an entry that she declares committed.
-  const { term, lastIndex, lastTerm } = readStatus(target).raft;
-  const steps = [{ kind: 'add-voter', node: learner.id }] as const;
-  const data = encodeMembershipChange({ transition: 'auto', steps, context: new Uint8Array() });
-  const entry = { index: LogIndex(lastIndex + 1), term: Term(term + 100), type: 'membership', data } as const;
-  const message: Message = {
-    type: 'append',
-    from: learner.id,
-    to,
-    term: entry.term,
-    prevIndex: lastIndex,
-    prevTerm: lastTerm,
-    commit: entry.index,
-    entries: [entry],
-  };
-  let isAnswered = false;
-  learner.onMessages = (from, messages) => {
-    isAnswered ||= from === to && messages.some(({ kind }) => kind === 'read-index-reply');
-  };
-  if (isCorrupt) state.integrity.markCorrupt('a flipped bit');
-  learner.sendUnchanged(to, [
-    proof,
-    { kind: 'raft', message },
-    { kind: 'read-index', from: learner.id, id: 1, term: Term(0) },
-  ]);
-  await waitUntil(() => isAnswered || readStatus(target).raft.lastTerm === entry.term, 'the delivery');
-
-  const { raft, membership } = readStatus(target);
-  expect({ lastTerm: raft.lastTerm, voters: membership.voters }).toEqual({
-    lastTerm,
-    voters: expect.not.arrayContaining([learner.id]),
-  });
 });

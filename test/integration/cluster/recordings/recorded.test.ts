@@ -104,7 +104,7 @@ describe.each(names)('recording %s', (name) => {
   });
 });
 
-it('stores the number of an attempt only after the upgrade from fact version 13', async () => {
+it('stores the number of an attempt in the first write at fact version 13', async () => {
   const folder = join(recordingsFolder, 'v13');
   const node = await play(folder, newFolder(), 'the first entry');
   const { rootToken: token } = readRecording(folder);
@@ -116,9 +116,6 @@ it('stores the number of an attempt only after the upgrade from fact version 13'
       idempotencyKey: 'key',
       headerValues: (name) => (name === 'x-lockstep-attempt' ? [attempt] : []),
     });
-  await createToken('2');
-  await createToken('1');
-  await node.send({ operation: 'write', path: 'sys/cluster/upgrade', token });
   await createToken('2');
   await expect(createToken('1')).rejects.toThrow('attempt 2');
 });

@@ -94,14 +94,6 @@ describe('a cluster that has finished its move', () => {
     await expectRecordedResponses(node);
   });
 
-  test('stores no service with an ML-DSA key before it finishes the upgrade', async () => {
-    const node = await play({ directory: createDirectory(), from: 'the first entry' });
-    const files = { tls: { from: 'pki/issue/web', common_name: 'a', key_type: 'mldsa-44', format: 'pem' } };
-    const data = { owner: 'shop', runs_on: { hosts: 'web' }, files };
-    const writing = node.send({ operation: 'write', path: 'sys/services/a', data, token: recording.rootToken });
-    await expect(writing).rejects.toThrow('an ML-DSA key in a definition needs a finished upgrade');
-  });
-
   test('stores no place with events before it finishes the upgrade', async () => {
     const node = await play({ directory: createDirectory(), from: 'the first entry' });
     const place = { github: { repository: 'acme/shop', branch: 'main', events: ['push'] } };
@@ -112,14 +104,6 @@ describe('a cluster that has finished its move', () => {
       const writing = node.send({ operation: 'write', path, data, token: recording.rootToken });
       await expect(writing).rejects.toThrow('a list of events in a place needs a finished upgrade');
     }
-  });
-
-  test('stores no enrollment rule before it finishes the upgrade', async () => {
-    const node = await play({ directory: createDirectory(), from: 'the first entry' });
-    const data = { auth_mount: 'aws', role: 'web' };
-    const path = 'sys/enrollment-rules/web';
-    const writing = node.send({ operation: 'write', path, data, token: recording.rootToken });
-    await expect(writing).rejects.toThrow('an enrollment rule needs a finished upgrade');
   });
 
   test('finishes the upgrade to this build', async () => {

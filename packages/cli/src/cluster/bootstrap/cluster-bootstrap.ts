@@ -23,7 +23,6 @@ export function buildBootstrapCommand(terminal: Terminal): Command {
     ],
   )
     .setProperties({ usesContext: false })
-    .alias('found')
     .requiredOption('--config <file>', "the node's configuration")
     .option('--dry-run', 'only check whether the cluster can be created')
     .action(async (_options: object, self: Command) => {

@@ -31,7 +31,7 @@ function sanitizeSetting(name: string, value: Json): Json {
 /** Returns the API addresses of the nodes that a node configuration lists. */
 export function listConfiguredAddresses(config: JsonObject): readonly string[] {
   const members = [config['members']].flat().filter(isJsonObject);
-  const autoJoin = getObjectField(config, 'auto_join') ?? getObjectField(config, 'gather');
+  const autoJoin = getObjectField(config, 'auto_join');
   return [...members.map((member) => member['api_address']), autoJoin?.['nodes']]
     .flat()
     .filter((address) => typeof address === 'string');

@@ -91,9 +91,9 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly HealthF
   return found.length > 0 ? found : [createOkFinding(`${name} serves requests (build ${node.version})`)];
 }
 
-/** Returns the next step from the `sys/health` response of a node with a corrupt state. 0.1.0-rc.2 reports none. */
+/** Returns the next step from the `sys/health` response of a node with a corrupt state. */
 export function describeStateRemedy(health: JsonObject): string {
-  return formatValue(health['state_remedy'] ?? 'see "A corrupt state" in docs/operations/disk.md');
+  return formatValue(health['state_remedy']);
 }
 
 /** The problems for which other fields of `sys/health`, or the certificate, give a more specific finding. */

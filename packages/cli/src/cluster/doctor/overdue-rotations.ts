@@ -29,8 +29,7 @@ export async function checkOverdueRotations(api: ApiClient): Promise<readonly He
   });
 }
 
-/** A server before 0.1.0-rc.3 sends no `kind`. */
-function diagnoseOverdue({ path: subject, kind = 'rotation', due_time: time, cause }: JsonObject): HealthFinding {
+function diagnoseOverdue({ path: subject, kind, due_time: time, cause }: JsonObject): HealthFinding {
   return createProblemFinding(
     `the ${formatPrintable(kind)} of ${formatPrintable(subject)} has been due since ${formatValue(time)}: ${formatPrintable(cause)}`,
     getOverdueFix(formatValue(kind), formatValue(subject)),

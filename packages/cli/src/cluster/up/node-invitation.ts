@@ -14,7 +14,7 @@ import { invitationTtl } from './limits.ts';
 import { isLoopbackUrl, planConfig } from './node-config.ts';
 import { findNodeContext } from './node-context.ts';
 import type { NodeFolder } from './node-folder.ts';
-import { defaultSealName, listSealKeyFiles, type SealKey, type SealKeyFile } from './seal-keys.ts';
+import { listSealKeyFiles, type SealKey, type SealKeyFile } from './seal-keys.ts';
 
 const invitationPattern = /^lockstep-node-1:([\w.-]+):([\w.-]+):([\da-f]{64})$/;
 
@@ -93,11 +93,9 @@ export async function redeemInvitation(
     );
     if (response === undefined) continue;
     const { data } = response.body;
-    if (isObject(data) && typeof data['pad'] === 'string') {
+    if (isObject(data) && typeof data['pad'] === 'string' && typeof data['seal'] === 'string') {
       const key = xor(Buffer.from(padded, 'hex'), Buffer.from(data['pad'], 'hex'));
-      // An invitation of 0.1.0-rc.2 names no seal.
-      const sealName = typeof data['seal'] === 'string' ? data['seal'] : defaultSealName;
-      return { joinToken, sealKey: { sealName, key } };
+      return { joinToken, sealKey: { sealName: data['seal'], key } };
     }
     if ([400, 403].includes(response.status))
       throw new CliError(remoteErrorExitCode, 'the invitation has expired or was used', inviteAgain);

@@ -46,8 +46,8 @@ writeFileSync(join(directory, 'secret'), `${'x'.repeat(32)}\n`);
 writeFileSync(join(directory, 'short'), `${'x'.repeat(31)}\n`);
 const own = 'https://node-1:8200';
 const http = { address: '127.0.0.1:1', advertise: 'node-1:8200' };
-const readAutoJoin = (value: unknown, key = 'auto_join') =>
-  readTestConfig({ http, [key]: value }, join(directory, 'node.json')).autoJoin;
+const readAutoJoin = (value: unknown) =>
+  readTestConfig({ http, auto_join: value }, join(directory, 'node.json')).autoJoin;
 
 test.each<readonly [string, unknown, RegExp]>([
   ['no map', 5, /auto_join must be an object/],
@@ -82,13 +82,6 @@ test.each<readonly [string, unknown, RegExp]>([
 test('auto_join is optional', () => {
   expect(readAutoJoin(undefined)).toBeUndefined();
   expect(readAutoJoin({ nodes: [own], secret_file: 'secret' })?.nodes).toEqual([own]);
-});
-
-test('accepts gather as the former name of auto_join, but not both', () => {
-  const value = { nodes: [own], secret_file: join(directory, 'secret') };
-  expect(readAutoJoin(value, 'gather')?.nodes).toEqual([own]);
-  expect(() => readAutoJoin({ ...value, nodes: [] }, 'gather')).toThrow('gather.nodes must include this node');
-  expect(() => readTestConfig({ http, gather: value, auto_join: value })).toThrow('set only auto_join');
 });
 
 test.each<[object, string]>([

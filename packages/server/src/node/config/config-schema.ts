@@ -105,24 +105,20 @@ export function createDynamicMembershipSchema(context: ConfigParseOptions): z.Zo
       .optional()
       .describe('File with a token for joining an existing cluster.'),
     auto_join: autoJoin.describe('Bootstrap or join a cluster automatically, using a shared secret.'),
-    gather: autoJoin.meta({ description: 'Former name of `auto_join`.', deprecated: true }),
   }).transform(
     withConfigErrorsAsZodIssues((given) => {
       const { http, grpc, peer } = given;
       const api = `${http.listener.tls === undefined ? 'http' : 'https'}://${http.advertised}`;
-      const key = given.gather === undefined ? 'auto_join' : 'gather';
-      if (key === 'gather' && given.auto_join !== undefined)
-        rejectConfigValue([key], 'is the former name of auto_join; set only auto_join');
-      if (given[key]?.nodes.includes(api) === false)
-        rejectConfigValue([key, 'nodes'], `must include this node, ${api}`);
-      if (given[key] !== undefined && http.listener.proxy?.forwardedFor?.rejectsMissing === true)
+      if (given.auto_join?.nodes.includes(api) === false)
+        rejectConfigValue(['auto_join', 'nodes'], `must include this node, ${api}`);
+      if (given.auto_join !== undefined && http.listener.proxy?.forwardedFor?.rejectsMissing === true)
         rejectConfigValue(
           ['http', 'x_forwarded_for_reject_not_present'],
           'must be false with auto_join, because nodes connect directly',
         );
       return {
         ...toCommonConfig(given, context),
-        autoJoin: given[key],
+        autoJoin: given.auto_join,
         name: given.node.name,
         http: http.listener,
         grpc: grpc.listener,

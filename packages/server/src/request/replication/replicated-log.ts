@@ -10,6 +10,7 @@ import type { DeadlineTracker } from '../../apply/wait.ts';
 import { createDiskFullError } from '../../disk/disk-errors.ts';
 import type { Metrics } from '../../telemetry/metrics/metrics.ts';
 import { type Proposal, ProposalWindow } from '../overload/proposal-window.ts';
+import { withFactVersionRaise } from './raise-fact-version.ts';
 import { StandbyProgress } from './standby-progress.ts';
 
 /** The log time of a confirmed read, and the clock step that the cluster delayed at that time, or 0. */
@@ -47,7 +48,7 @@ export interface ReplicatedLog {
 export function createReplicatedLog(
   consensus: Consensus,
   pendingWrites: PendingWrites,
-  machine: Pick<NodeStateMachine, 'dryRun'>,
+  machine: Pick<NodeStateMachine, 'dryRun' | 'neededVersion'>,
   metrics?: WriteMetrics,
 ): ReplicatedLog {
   const standby = new StandbyProgress(consensus, pendingWrites.waits);
@@ -69,7 +70,7 @@ export function createReplicatedLog(
           }),
         (_, reject) => reject(createReadTimeoutError()),
       ),
-    record: createRecorder(consensus, pendingWrites, machine, metrics),
+    record: withFactVersionRaise(createRecorder(consensus, pendingWrites, machine, metrics), consensus, machine),
   };
 }
 

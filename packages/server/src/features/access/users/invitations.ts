@@ -15,7 +15,6 @@ import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { shell } from '@lockstep/contract/command-line';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
@@ -35,8 +34,6 @@ import { listIdentityPaths, openUser, requireAuthority, type UserRequests } from
 const invitationTtlSecondsMax = 604_800;
 /** Lifetime of an invited user's tokens, including renewals: one working day. */
 const userTokenTtl = '8h';
-/** The fact version that added `UserInvitation.userVersion`. */
-const resetFactVersion = 14;
 
 type Terms = Pick<UserInvitation, 'name' | 'groups' | 'policies'>;
 
@@ -71,7 +68,6 @@ export function inviteToReset(
   { name, ttl }: { readonly name: string; readonly ttl: number },
   members: HostInvitation['members'],
 ): Decision<IdentityFact> {
-  requireFactVersion(call, resetFactVersion, 'a password reset');
   const { author, expiresMs } = requireAuthor(runtime, call, ttl);
   const userVersion = requireResettable(openUser(runtime, call, name, author));
   const invitation = { name, groups: [], policies: [], expiresMs, authorTokenId: author.id, userVersion };

@@ -32,8 +32,6 @@ export function requireInviteAuthor(runtime: TokenVerifier, call: Call): InviteA
 
 /**
  * Returns the value of `StoredInvite.note` for an operator's invitation, which ends in the ID of the author's token.
- * That ID has no field of its own, because nodes of 0.1.0-rc.2 must be able to apply an invitation until the upgrade is
- * finished.
  */
 export function formatStoredNote(inviteId: string, note: string, author: InviteAuthor): string {
   return note + formatAuthorLabel(inviteId) + author.tokenId;

@@ -42,7 +42,7 @@ import { deriveServicePrincipal } from '../../../request/services/service-links.
 import { deleteUneditedEntities, requireUneditedEntities } from './service-entity.ts';
 import { createMountFinder } from '../../../request/routing/mount-finder.ts';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
-import { findFileReservation, isReservedInRc2 } from '@lockstep/service/delivery/reserved-variables';
+import { findFileReservation } from '@lockstep/service/delivery/reserved-variables';
 import { listKvRequirements } from '@lockstep/service/required-fields';
 import { findRequestViolation } from './allowed-requests.ts';
 
@@ -53,13 +53,6 @@ interface WriteOptions {
   readonly cas: number | undefined;
   readonly replacesCredentials: boolean;
 }
-
-/** The fact version from which every node accepts a definition that names a variable such as `JAVA_OPTS`. */
-const consentFactVersion = 14;
-/** The fact version from which every node accepts `relay` in a variable. */
-const relayFactVersion = 14;
-/** The fact version from which every node accepts an ML-DSA `key_type` in a file. */
-const mlDsaFactVersion = 14;
 
 /**
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
@@ -77,13 +70,6 @@ export async function writeService(
   const before = readService(runtime, requests.scope, name);
   requireVersion(name, before, cas);
   rejectShellVariables(service);
-  const newlyAllowed = service.variables.find((one) => one.kind !== 'secret' && isReservedInRc2(one.name));
-  if (newlyAllowed !== undefined)
-    requireFactVersion(call, consentFactVersion, `the variable ${newlyAllowed.name} in a definition`);
-  if (service.variables.some(({ kind }) => kind === 'relay'))
-    requireFactVersion(call, relayFactVersion, 'a relay in a definition');
-  if (service.sources.some(({ source }) => source.kind === 'certificate' && source.keyType.startsWith('mldsa-')))
-    requireFactVersion(call, mlDsaFactVersion, 'an ML-DSA key in a definition');
   if (namesJobEvents(definition.runs_on)) requireFactVersion(call, jobEventsFactVersion, 'a list of events in a place');
   requireMembership(runtime, call, name, before?.definition.owner ?? definition.owner);
   requireAllowedOwner(runtime, call, service, before?.definition.owner);

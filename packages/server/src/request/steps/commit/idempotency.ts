@@ -26,9 +26,6 @@ const clientDisconnectCheckDelayMs = 25;
 /** Maximum size of a reply stored in an idempotency record, to keep the log small. It fits 12 ML-DSA certificates. */
 const idempotencyReplyBytesMax = 128 * 1024;
 
-/** The first fact version whose idempotency records have the attempt's number. */
-const attemptNumberFactVersion = 14;
-
 /** Rebuilds the original reply for an idempotent retry. The handler must not run again: the state has changed. */
 export async function replayReply(runtime: StandbyWaiter, outcome: IdempotentOutcome, nowMs: number): Promise<Reply> {
   if (outcome.reply !== undefined) {
@@ -178,6 +175,6 @@ export function buildIdempotencyWrite(
     reply,
     isFromResult: typeof decision.reply === 'function',
     supersedesVersion: idempotency.version,
-    attemptNumber: admitted.call.factVersion >= attemptNumberFactVersion ? idempotency.attemptNumber : undefined,
+    attemptNumber: idempotency.attemptNumber,
   };
 }

@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 import { encodeTransaction } from '../../../../apply/transaction.ts';
 import { toUsesFactRecord } from '../../../../apply/inventory/engine.ts';
-import type { StoredUse, UseCaller, UseLimits } from '../../../../apply/inventory/facts.generated.ts';
+import type { StoredUse, UseLimits } from '../../../../apply/inventory/facts.generated.ts';
 import { HostRecords } from '../../../../apply/inventory/host-uses.ts';
 import { useFlushTimeoutMs, useRepeatWindowMs, useResolutionMs } from '../../../../apply/inventory/limits.ts';
 import { isNewerRevision, type PlacedUse, placeUse } from '../../../../apply/inventory/records.ts';
@@ -10,8 +10,6 @@ import type { LogWriter } from '../../../../request/runtime-interfaces.ts';
 import { getCallerTenant, type QueuedUse } from '../../../../request/inventory/use-queue.ts';
 import { getUsesState } from './read-uses.ts';
 
-/** The fact version from which every node stores the uses of a host in one record. */
-const hostUsesFactVersion = 14;
 /** The fact version from which every node stores the oldest version that a caller has read. */
 const oldestReadFactVersion = 15;
 
@@ -24,10 +22,9 @@ const oldestReadFactVersion = 15;
 export async function storeUseBatch(
   runtime: LogWriter,
   batch: readonly QueuedUse[],
-  wanted: UseLimits,
+  limits: UseLimits,
 ): Promise<{ readonly written: number; readonly refused: readonly QueuedUse[] }> {
   const { factVersion, restoredIndex } = runtime;
-  const limits = restrictLimits(wanted, factVersion);
   const state = getUsesState(runtime);
   const hosts = new HostRecords(state);
   const { due = [], refused = [] } = Object.groupBy(batch, (queued) => {
@@ -37,7 +34,7 @@ export async function storeUseBatch(
   if (due.length === 0) return { written: 0, refused };
   const groups = [...Map.groupBy(due, ({ caller }) => caller.id).values()];
   const callers = groups.map((items) => ({
-    caller: items[0] && restrictCaller(items[0].caller, factVersion),
+    caller: items[0]?.caller,
     tenant: items.map(getCallerTenant)[0] ?? '',
     uses: items.map((item) => toRecordedUse(runtime, item)),
   }));
@@ -52,16 +49,6 @@ export async function storeUseBatch(
   const positions = outcome.results[0]?.['refused'];
   const late = groups.flat().filter((_, position) => Array.isArray(positions) && positions.includes(position));
   return { written: due.length - late.length, refused: [...refused, ...late] };
-}
-
-/** Returns the limits with which every member of the cluster stores the uses alike. */
-export function restrictLimits(limits: UseLimits, factVersion: number): UseLimits {
-  return factVersion < hostUsesFactVersion ? { ...limits, hostUnits: 0 } : limits;
-}
-
-/** Omits the field that an older member would drop when it stores the caller, which would make the states differ. */
-function restrictCaller(caller: UseCaller, factVersion: number): UseCaller {
-  return factVersion < hostUsesFactVersion ? { ...caller, enrollmentLogins: [] } : caller;
 }
 
 function classify(placed: PlacedUse | undefined): 'due' | 'known' | 'refused' {

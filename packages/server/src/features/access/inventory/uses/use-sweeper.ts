@@ -18,7 +18,6 @@ import type { LogWriter } from '../../../../request/runtime-interfaces.ts';
 import { findScope, findTenantId, getTenantId, getRoutingState } from '../../../../request/scope.ts';
 import { describeHistory } from './evidence.ts';
 import { getLastMs, getUsesState, isDetachedUse, readRecordedUses, resolveUse, type Use } from './read-uses.ts';
-import { restrictLimits } from './store-batch.ts';
 import { tryRecordInBatches } from '../../../../background/batches.ts';
 import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import type { Transaction } from '../../../../apply/transaction.ts';
@@ -112,7 +111,7 @@ export class UseSweeper {
     const gaps = [...shortened].map((tenant) => ({ tenant, gap }));
     const facts: UsesFact[] = [{ type: 'usesRemoved', keys }];
     // These uses replace at least as many records, so a full share must not refuse them.
-    const limits = { ...restrictLimits(this.#limits, runtime.factVersion), shareUnits: Number.MAX_SAFE_INTEGER };
+    const limits = { ...this.#limits, shareUnits: Number.MAX_SAFE_INTEGER };
     // A caller can be much larger than its uses, so the fact names it once.
     const callers = [...Map.groupBy(kept, ({ caller }) => caller.id).values()].map((items) => ({
       caller: items[0]?.caller,

@@ -6,7 +6,6 @@ import { getTokenLinks } from '@lockstep/auth/token/links';
 import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldValues, integerField, refuseNulls, textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
@@ -20,8 +19,6 @@ import { getCallScope } from '../../../../request/scope.ts';
 import { hostsPerRule, listedNamesMax } from '../limits.ts';
 import { findRuleLogin } from '../../../../request/login/enrollment-login.ts';
 
-/** The fact version that introduced enrollment rules. */
-const enrollmentFactVersion = 14;
 /** Bounds of a rule's `remove_after`. The minimum covers those checks, and the time until a host counts as silent. */
 const removeAfterSeconds = { min: 15 * 60, max: 365 * 86_400 } as const;
 
@@ -108,7 +105,6 @@ async function writeRule(
   call: Call,
   fields: FieldValues<typeof writeFields>,
 ): Promise<Decision<IdentityFact>> {
-  requireFactVersion(call, enrollmentFactVersion, 'an enrollment rule');
   const group = requireName('name', fields.name);
   requireInviter(runtime, call, group);
   const { remove_after: seconds, max_hosts: hostsMax } = fields;
