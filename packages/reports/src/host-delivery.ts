@@ -32,8 +32,8 @@ export type RequestedService = {
 
 export type DeliveryResponse = Omit<HostIdentity, 'name' | 'services'> & {
   readonly report_error?: DeliveryError | undefined;
-  /** The `after` of a subscription that receives every change that this response may lack. Absent before 0.1.0-rc.3. */
-  readonly events_after?: string;
+  /** The `after` of a subscription that receives every change that this response may lack. */
+  readonly events_after: string;
   /** In the order of the request. */
   readonly services: readonly ServiceResult[];
 };

@@ -61,10 +61,9 @@ export class ChangeFeeds {
    * Returns a function that watches paths with the token of `session`.
    *
    * @param position - Postpones a new subscription until the watchers have read their values, because a waiting host's
-   *   subscription only adds to a node's load. It resolves with an event position that precedes those reads, or with
-   *   undefined if that is unknown.
+   *   subscription only adds to a node's load. It resolves with an event position that precedes those reads.
    */
-  getWatcher(session: Subscriber, position?: Promise<string | undefined>): WatchChanges {
+  getWatcher(session: Subscriber, position?: Promise<string>): WatchChanges {
     return (apiPath, notify) => {
       const feed = this.#feeds.get(session) ?? new ChangeFeed(this.#connection, session, this.#log);
       this.#feeds.set(session, feed);
@@ -115,7 +114,7 @@ class ChangeFeed {
   }
 
   /** Subscribes from a position. Later calls have no effect. */
-  start(position: string | undefined): void {
+  start(position: string): void {
     if (this.#isStarted) return;
     this.#isStarted = true;
     this.#position = position;

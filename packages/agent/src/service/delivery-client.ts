@@ -58,9 +58,9 @@ interface Call<Request, Result> {
 export class DeliveryClient {
   /** Whether the cluster has answered a request of this process. */
   hasResponse = false;
-  readonly #firstPosition = Promise.withResolvers<string | undefined>();
-  /** The `events_after` of the latest response, or else of the first. A node of 0.1.0-rc.2 sends none. */
-  eventPosition: Promise<string | undefined> = this.#firstPosition.promise;
+  readonly #firstPosition = Promise.withResolvers<string>();
+  /** The `events_after` of the latest response, or else of the first. */
+  eventPosition: Promise<string> = this.#firstPosition.promise;
   readonly #host: Requester;
   readonly #log: Log | undefined;
   readonly #onFirstResponse: (() => void) | undefined;

@@ -125,16 +125,12 @@ test('an agent stops without waiting for its login', async () => {
   expect(machine.logged.filter((line) => line.includes('"warn"'))).toEqual([]);
 });
 
-test.each([
-  { server: 'this', field: 'events_after' },
-  { server: 'an earlier', field: 'unknown_field' },
-])('a change before the subscription opens reaches a host of $server version', async ({ field }) => {
-  const name = field.replace('_', '-');
+test('a change before the subscription opens reaches the host', async () => {
+  const name = 'events-after';
   await node.data('POST', `secret/data/shop/${name}`, { data: { key: 'before' } });
   await declareService(node, name, { env: { API: `secret/shop/${name}` } });
   const changed = Promise.withResolvers<void>();
-  const editDelivery = (part: string): string => part.replace('events_after', field);
-  await using machine = await startBehind(await startProxy({ editDelivery, subscribing: changed.promise }), name, name);
+  await using machine = await startBehind(await startProxy({ subscribing: changed.promise }), name, name);
   await waitForService(machine, name, isReady);
   await node.data('POST', `secret/data/shop/${name}`, { data: { key: 'after' } });
   changed.resolve();
