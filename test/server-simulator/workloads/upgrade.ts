@@ -24,8 +24,7 @@ async function upgrade(world: World, random: SeededRandom): Promise<void> {
       const path = `sys/policies/acl/upgrade-${machine.name}-${count}`;
       const response = await call('write', path, { policy: '# empty' }, { ...inRoot, machine });
       responses.set(path, response);
-      const factVersion = getContext(machine)?.runtime.factVersion;
-      if (response.ok && factVersion === 13) fail('upgrade/not-raised', path);
+      if (response.ok && getContext(machine)?.runtime.factVersion === 13) fail('upgrade/not-raised', path);
       await sleep(count * 20);
     }
   };

@@ -226,7 +226,7 @@ describe('a restore is rejected without changes', () => {
       await expect(restore(Buffer.concat([body, sha256(body)]))).rejects.toThrow(/was modified/);
     }
     expect(await captureState(restoring)).toEqual(before);
-    await expect(restore(file)).resolves.toMatchObject({ saved: { factVersion: 13 } });
+    await expect(restore(file)).resolves.toMatchObject({ saved: { factVersion: 14 } });
   });
 
   test('for a modified record count in the trailer', async () => {

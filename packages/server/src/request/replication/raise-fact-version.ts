@@ -30,6 +30,8 @@ export function withFactVersionRaise<Options>(
     // With the same index, a restore that undoes the raise also makes apply refuse the transaction.
     const raise = encodeRaise(decodeTransaction(transaction).restoredIndex);
     const outcome = await record(raise, deadline, options);
+    // These outcomes hold for the caller's transaction too. Only a restore makes the raise conflict.
+    if (outcome.kind === 'conflict' || outcome.kind === 'not-appended') return outcome;
     // The outcome of the raise may be unknown, but the caller's transaction was not proposed.
     if (outcome.kind !== 'applied')
       throw new LockstepError(
