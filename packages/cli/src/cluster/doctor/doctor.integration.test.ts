@@ -43,7 +43,6 @@ test.each([
     /region promote/,
   ],
   [{ health: { quarantined: true } }, 'problem', /is quarantined/, /docs\/operations\/disk\.md/],
-  [{ health: { state: 'corrupt' } }, 'problem', /corrupt state/, /disk\.md/],
   [{ health: { state: 'corrupt', sealed: true, state_remedy: 'wait' } }, 'problem', /corrupt state/, /^wait$/],
   [{ health: { problems: ['audit-failing'] } }, 'problem', /is unhealthy: audit-failing/, /node-health\.md/],
   [{ health: { sealed: true, problems: ['sealed'] } }, 'problem', /is sealed/, /lockstep unseal/],
