@@ -155,6 +155,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/testing/cpu-time.fixture',
     'contract/base/duration',
     'contract/base/json',
+    'contract/errors',
     'contract/outbound-network',
     'contract/base/pem',
     'contract/secret',

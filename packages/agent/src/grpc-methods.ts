@@ -6,6 +6,7 @@ import {
   status,
   type UntypedHandleCall,
 } from '@grpc/grpc-js';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import type { Codec } from '@lockstep/contract/wire';
 
 /** Maximum length of a gRPC status message. Some clients close the connection if the trailers exceed 8 KiB. */
@@ -27,7 +28,7 @@ export class StatusError extends Error {
  */
 export const toStatus = (error: unknown): { readonly code: status; readonly details: string } => ({
   code: error instanceof StatusError ? error.code : status.UNAVAILABLE,
-  details: (error instanceof Error ? error.message : String(error)).slice(0, statusDetailsLengthMax).toWellFormed(),
+  details: getErrorMessage(error).slice(0, statusDetailsLengthMax).toWellFormed(),
 });
 
 /** @param path - Such as `/csi.v1.Node/NodeGetInfo`. */

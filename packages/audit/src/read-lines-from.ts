@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { auditLineCharsMax } from './limits.ts';
 
 /** Current name and size of an audit file. A rotated file may have been compressed since it was listed. */
@@ -82,7 +82,7 @@ async function* readChunks(name: string, start: number | undefined): AsyncGenera
   try {
     for await (const chunk of bytes) if (Buffer.isBuffer(chunk)) yield chunk;
   } catch (cause) {
-    const isCorrupt = cause instanceof Error && 'code' in cause && String(cause.code).startsWith('Z_');
+    const isCorrupt = (getErrorCode(cause) ?? '').startsWith('Z_');
     // Stop without an error at corrupt gzip data. The lines before it are usable, and `lockstep audit verify` reports
     // the corruption.
     if (!isCorrupt) throw new LockstepError('unavailable', `an audit file can't be read`, { cause });

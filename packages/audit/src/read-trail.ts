@@ -3,7 +3,7 @@ import { open } from 'node:fs/promises';
 import { pipeline } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import { createGunzip } from 'node:zlib';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { tryParseJsonObject } from '@lockstep/contract/json';
 import { auditLineCharsMax } from './limits.ts';
@@ -92,7 +92,7 @@ export async function* readAuditLines(file: string): AsyncGenerator<RawAuditLine
       return;
     }
   } catch (cause) {
-    const code = cause instanceof Error && 'code' in cause ? String(cause.code) : 'unreadable';
+    const code = getErrorCode(cause) ?? 'unreadable';
     if (!code.startsWith('Z_'))
       throw new LockstepError('unavailable', `audit file ${file} can't be read (${code})`, { cause });
     const fault = `cannot be decompressed (${code}): the file is corrupt or truncated from here on`;

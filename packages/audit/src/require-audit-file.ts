@@ -1,5 +1,5 @@
 // Refuses a file that is not an audit log, without reading all of it.
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { linePrefixLengthMax } from './limits.ts';
 import { openAuditStream } from './read-trail.ts';
 
@@ -35,7 +35,7 @@ export async function requireAuditFile(file: string): Promise<void> {
       if (byteCount > firstAuditLineBytesMax) break;
     }
   } catch (error) {
-    if (error instanceof Error && 'code' in error) return;
+    if (getErrorCode(error) !== undefined) return;
     throw error;
   }
 

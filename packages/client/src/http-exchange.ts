@@ -9,6 +9,7 @@ import {
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
+import { getErrorCode } from '@lockstep/contract/errors';
 import type { Address } from './addresses.ts';
 import { responseBytesMax, socketsPerNodeMax } from './limits.ts';
 import { acceptPinnedKey } from './pinned-key.ts';
@@ -220,5 +221,5 @@ export function formatTimeout(ms: number): string {
 export function describeNetworkError(error: Error): string {
   // The client has a setting of its own for the CA.
   if (error.message !== '') return error.message.replace(/;[^;]*--use-system-ca/, '');
-  return 'code' in error ? String(error.code) : error.name;
+  return getErrorCode(error) ?? error.name;
 }

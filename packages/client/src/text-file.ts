@@ -1,5 +1,6 @@
 // Reads the files and pipes that users supply. The CLI, the agent and a node's configuration use no other reader.
 import { closeSync, openSync, readSync } from 'node:fs';
+import { getErrorCode } from '@lockstep/contract/errors';
 import { decodeText, TextInputError } from './text-decoding.ts';
 
 /** Default size limit of a file or pipe that a user supplies. It fits a node's largest request, also in UTF-16. */
@@ -81,7 +82,7 @@ const reasonsByCode: ReadonlyMap<string, string> = new Map([
 ]);
 
 function createReadError(source: string, cause: unknown): TextInputError {
-  const code = cause instanceof Error && 'code' in cause ? String(cause.code) : 'unknown error';
+  const code = getErrorCode(cause) ?? 'unknown error';
   const reason = reasonsByCode.get(code);
   const message = `cannot read ${source} (${code})${reason === undefined ? '' : `: ${reason}`}`;
   return new TextInputError('unreadable', message, { cause });

@@ -2,7 +2,7 @@
 // checked here, and passed on in the strict format of RFC 7468. No error quotes a file's content.
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { fieldError } from '@lockstep/contract/errors';
+import { fieldError, getErrorCode } from '@lockstep/contract/errors';
 import {
   encodePem,
   encodePemBlocks,
@@ -126,7 +126,7 @@ function parsePrivateKey(der: Buffer, source: string): KeyObject | undefined {
     try {
       return createPrivateKey({ key: der, format: 'der', type });
     } catch (error) {
-      if (error instanceof Error && 'code' in error && error.code === 'ERR_MISSING_PASSPHRASE')
+      if (getErrorCode(error) === 'ERR_MISSING_PASSPHRASE')
         throw fieldError(source, 'has a private key with a passphrase; remove the passphrase with openssl pkey');
     }
   }

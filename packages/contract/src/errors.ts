@@ -146,7 +146,19 @@ export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new Error(`${assertionPrefix}${message}`);
 }
 
+/** Returns the message of an error, or any other thrown value as text. The message of a library may quote a secret. */
+export function getErrorMessage(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return error.message;
+}
+
+/** Returns the `code` of an error, such as `ENOENT`, or undefined if it has none. */
+export function getErrorCode(error: unknown): string | undefined {
+  const code: unknown = error instanceof Error ? Reflect.get(error, 'code') : undefined;
+  return typeof code === 'string' || typeof code === 'number' ? String(code) : undefined;
+}
+
 /** Reports whether a file system call failed because its path does not exist. */
 export function isMissingFileError(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
+  return getErrorCode(error) === 'ENOENT';
 }

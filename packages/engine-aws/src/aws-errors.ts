@@ -1,4 +1,5 @@
 import { convertAwsError, findAwsErrorCode } from '@lockstep/aws-api/errors';
+import { getErrorCode } from '@lockstep/contract/errors';
 import { AddressDeniedError } from '@lockstep/contract/outbound-network';
 
 /** Awaits a call to IAM, and returns undefined if its subject does not exist. */
@@ -13,9 +14,7 @@ export async function ignoreMissing<T>(request: Promise<T>): Promise<T | undefin
 export function isUnsent(error: unknown): boolean {
   if (error instanceof AddressDeniedError) return true;
   if (!(error instanceof Error)) return false;
-  return (
-    ('code' in error && /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/.test(String(error.code))) || isUnsent(error.cause)
-  );
+  return /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/.test(getErrorCode(error) ?? '') || isUnsent(error.cause);
 }
 
 /** Runs calls of the SDK, and converts their errors with {@link convertAwsError}. */

@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { ImportError } from './import-error.ts';
 import { type MigrationClient, getStringField } from './migration-client.ts';
 
@@ -68,7 +69,7 @@ export class ForwardedWriteJournalReader {
     try {
       while (!(await Promise.race([ended, setTimeout(writeJournalPollIntervalMs, false)]))) await this.#poll();
     } catch (error) {
-      this.#journalError = new ImportError('remote', error instanceof Error ? error.message : String(error));
+      this.#journalError = new ImportError('remote', getErrorMessage(error));
     }
     await work;
     if (this.#journalError !== undefined) throw this.#journalError;

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
+import { getErrorCode } from '@lockstep/contract/errors';
 
 // Vault clients send `LIST /v1/…`, and OpenBao clients also `SCAN /v1/…`. Node's HTTP/1 parser has a fixed method table
 // and rejects both. The first such request on a connection therefore arrives as a parse error that carries its bytes.
@@ -45,7 +46,7 @@ export function notifyCustomVerbSocketOfRequest(request: IncomingMessage, respon
  * Returns the request's bytes if the parse error was caused by a connection's first LIST or SCAN, otherwise undefined.
  */
 export function extractRequestFromParseError(error: Error, socket: Duplex): Buffer | undefined {
-  if (!('code' in error) || error.code !== 'HPE_INVALID_METHOD' || socket instanceof CustomVerbSocket) return undefined;
+  if (getErrorCode(error) !== 'HPE_INVALID_METHOD' || socket instanceof CustomVerbSocket) return undefined;
   if (!('rawPacket' in error) || !Buffer.isBuffer(error.rawPacket) || !('bytesParsed' in error)) return undefined;
   for (const verb of verbs) {
     // Number of the verb's bytes that arrived in earlier packets.

@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { basename } from 'node:path';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { pluginExecutableBytesMax } from './limits.ts';
 
 const chunkBytes = 1024 * 1024;
@@ -47,7 +47,7 @@ async function readVerified(
     actualHash = await hashFile(source, onChunk);
   } catch (error) {
     if (error instanceof LockstepError) throw error;
-    const code = error instanceof Error && 'code' in error ? error.code : undefined;
+    const code = getErrorCode(error);
     if (code === 'ELOOP') throw pluginError('is a symbolic link on this node: use the file that it points to', error);
     const reason = code === 'ENOENT' ? `: the file "${basename(path)}" does not exist` : '';
     throw pluginError(`can't be read on this node${reason}`, error);

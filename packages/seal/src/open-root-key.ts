@@ -1,4 +1,4 @@
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorMessage, LockstepError } from '@lockstep/contract/errors';
 import { type AutoSeal, SealError } from '@lockstep/contract/seal';
 import type { Secret } from '@lockstep/contract/secret';
 import { unwrapRootKeyWithAutoSeal } from './root-key.ts';
@@ -55,7 +55,7 @@ export async function unwrapRootKeyWithAutoSeals(
 /** Combines the seals' messages into one error with the first error's category. */
 function combineErrors(errors: readonly unknown[]): unknown {
   const [first] = errors;
-  const messages = errors.map((error) => (error instanceof Error ? error.message : String(error)));
+  const messages = errors.map((error) => getErrorMessage(error));
   const isPlain = errors.length === 1 || !(first instanceof SealError);
   return isPlain ? first : new SealError(first.fault, messages.join('; '), { cause: first });
 }

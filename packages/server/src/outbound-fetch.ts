@@ -6,7 +6,7 @@ import {
   type ResponseBudget,
   ResponseBudgetError,
 } from '@lockstep/contract/outbound-network';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { HttpClient, ResponseTooLargeError } from '@lockstep/net/http-client';
 
 /** Default size limit for responses to outbound HTTP requests. A key set or token review is a few kilobytes. */
@@ -72,6 +72,6 @@ function describeFailure(cause: unknown, signal: AbortSignal): string {
   if (signal.aborted) return ' in time';
   // undici's parser errors have no code.
   if (cause instanceof Error && cause.name === 'HTTPParserError') return ': malformed HTTP response';
-  const code = cause instanceof Error && 'code' in cause && typeof cause.code === 'string' ? cause.code : undefined;
+  const code = getErrorCode(cause);
   return code === undefined ? '' : `: ${code}`;
 }

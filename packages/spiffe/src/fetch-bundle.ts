@@ -1,7 +1,7 @@
 // The client of a bundle endpoint (SPIFFE Federation §5).
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { sendRequest } from '@lockstep/net/http-client';
 import { parseIp } from '@lockstep/net/ip-address';
 import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
@@ -109,5 +109,5 @@ function readChain(socket: TLSSocket): readonly Uint8Array[] {
 /** Prefers an error's code, because a message can contain the address that a name resolves to. */
 function describeFailure(cause: unknown): string {
   if (!(cause instanceof Error)) return 'unknown error';
-  return 'code' in cause && typeof cause.code === 'string' ? cause.code : cause.message;
+  return getErrorCode(cause) ?? cause.message;
 }

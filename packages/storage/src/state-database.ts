@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { type Key, RocksDatabase, type RocksDatabaseOptions, Transaction } from '@harperfast/rocksdb-js';
-import { assert, LockstepError } from '@lockstep/contract/errors';
+import { assert, getErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { KeyRange } from '@lockstep/contract/state';
 import { databaseKeyBytesMax, databaseSliceMs, rangeEndBytesMax } from './limits.ts';
 import { ListScheduler } from './list-scheduler.ts';
@@ -333,7 +333,7 @@ function callBinding<T>(call: () => T): T {
 /** Classifies an error by RocksDB's status text, because most of the binding's errors have no code. */
 function translateError(cause: unknown): unknown {
   if (!(cause instanceof Error) || cause instanceof LockstepError) return cause;
-  const isLocked = 'code' in cause && cause.code === 'ERR_DATABASE_LOCKED';
+  const isLocked = getErrorCode(cause) === 'ERR_DATABASE_LOCKED';
   const code = corruptionPattern.test(cause.message) ? 'corrupt' : isLocked ? 'failed-precondition' : 'internal';
   return new LockstepError(code, `state: ${cause.message}`, { cause });
 }

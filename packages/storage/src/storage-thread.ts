@@ -1,5 +1,5 @@
 import { parentPort, Worker } from 'node:worker_threads';
-import { assert, type ErrorCode, LockstepError } from '@lockstep/contract/errors';
+import { assert, type ErrorCode, getErrorMessage, LockstepError } from '@lockstep/contract/errors';
 
 /** The functions that a thread serves. Each takes one argument. Arguments and results are copied between threads. */
 type Methods<Api> = { readonly [Name in keyof Api]: (argument: never) => Promise<unknown> };
@@ -25,7 +25,7 @@ export class StorageThread<Api extends Methods<Api>> {
   constructor(main: URL) {
     this.#worker = new Worker(main);
     this.#worker.on('message', ({ id, reply }: { id: number; reply: Reply }) => this.#settle(id, reply));
-    this.#worker.on('error', (error) => this.#fail(`a storage thread failed: ${describeError(error)}`));
+    this.#worker.on('error', (error) => this.#fail(`a storage thread failed: ${getErrorMessage(error)}`));
     this.#worker.on('exit', () => this.#fail('a storage thread has stopped'));
   }
 
@@ -81,15 +81,11 @@ export function serveCalls(
       port.postMessage({ id, reply: { kind: 'returned', result: await api[name]?.(argument) } }, []);
     } catch (error) {
       const code = error instanceof LockstepError ? error.code : 'internal';
-      port.postMessage({ id, reply: { kind: 'threw', code, message: describeError(error) } }, []);
+      port.postMessage({ id, reply: { kind: 'threw', code, message: getErrorMessage(error) } }, []);
     }
   };
   let last = Promise.resolve();
   port.on('message', (call: Call) => {
     last = order === 'serial' ? last.then(() => serve(call)) : serve(call);
   });
-}
-
-function describeError(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

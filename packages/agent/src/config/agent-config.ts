@@ -3,6 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { type Address, parseAddress } from '@lockstep/client/addresses';
 import { TextInputError } from '@lockstep/client/text-decoding';
 import { readTextFile } from '@lockstep/client/text-file';
+import { getErrorCode } from '@lockstep/contract/errors';
 import { namePattern, nameRule } from '@lockstep/service/names';
 import type { LoginMethod } from '../login/login-methods.ts';
 import { parseLogin } from './parse-login.ts';
@@ -89,7 +90,7 @@ function readText(file: string): string {
     return readTextFile(file, { source: `the configuration ${file}` });
   } catch (error) {
     if (!(error instanceof TextInputError)) throw error;
-    const isMissing = error.cause instanceof Error && 'code' in error.cause && error.cause.code === 'ENOENT';
+    const isMissing = getErrorCode(error.cause) === 'ENOENT';
     const hint = isMissing ? '; to write it, run lockstep agent enroll' : '';
     throw new ConfigError(`${error.message}${hint}`, { cause: error.cause });
   }

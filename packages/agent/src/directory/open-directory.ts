@@ -17,6 +17,7 @@ import {
 import { isAbsolute, join } from 'node:path';
 import { promisify } from 'node:util';
 import { shell } from '@lockstep/contract/command-line';
+import { getErrorCode } from '@lockstep/contract/errors';
 import { getOpenDirectoryPath } from '@lockstep/platform/files';
 
 export interface Permissions {
@@ -166,5 +167,5 @@ function requireTrusted(path: string, isTarget: boolean): void {
 }
 
 export function hasErrorCode(error: unknown, ...codes: readonly string[]): boolean {
-  return error instanceof Error && 'code' in error && codes.includes(String(error.code));
+  return codes.includes(getErrorCode(error) ?? '');
 }

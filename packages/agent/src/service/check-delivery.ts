@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describeError } from '../workload/item-health.ts';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import type { HealthSpec, WorkloadOptions, StartedWorkload } from '../workload/options.ts';
 import { runReloadCommand } from '../workload/reload-command.ts';
 import { healthIntervalMs, trialDeliveryTimeoutMs } from './limits.ts';
@@ -51,7 +51,7 @@ async function checkHealth(
       if (timeout.aborted || stopped.aborted)
         throw new Error(`the health check did not pass within ${timeoutMs / 1_000}s: ${reason}`, { cause });
       successes = 0;
-      reason = describeError(cause);
+      reason = getErrorMessage(cause);
     }
   }
 }

@@ -1,5 +1,6 @@
 import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
-import { createLoggedHealth, describeError, type ItemHealth, type Log } from '../workload/item-health.ts';
+import { getErrorMessage } from '@lockstep/contract/errors';
+import { createLoggedHealth, type ItemHealth, type Log } from '../workload/item-health.ts';
 import type { HealthSpec, HealthState, ItemStatus } from '../workload/options.ts';
 import { runReloadCommand } from '../workload/reload-command.ts';
 import type { DeliveryCheck } from './check-delivery.ts';
@@ -61,7 +62,7 @@ export class HealthMonitor {
     const before = this.state;
     const error = await runReloadCommand(health.command, this.#options, signal, health.timeoutMs).then(
       () => undefined,
-      describeError,
+      getErrorMessage,
     );
     signal.throwIfAborted();
     history.record(error, performance.now(), getWorkload()?.getLastReloadMs() ?? -Infinity);

@@ -1,8 +1,9 @@
 // A host's side of docs/design/rollouts.md.
+import { getErrorMessage } from '@lockstep/contract/errors';
 import type { RolloutAssignment, RolloutRequest } from '@lockstep/reports/rollout-reports';
 import { getRolloutPath } from '@lockstep/service/names';
 import type { AgentContext } from '../workload/context.ts';
-import { createLoggedHealth, describeError, type ItemHealth } from '../workload/item-health.ts';
+import { createLoggedHealth, type ItemHealth } from '../workload/item-health.ts';
 import type { HostSession } from '../workload/options.ts';
 import { checkDelivery, type DeliveryCheck } from './check-delivery.ts';
 import { buildRevision, type HeldSecret, type Revision } from './held-secrets.ts';
@@ -148,7 +149,7 @@ export class HostRollout {
     this.#log('info', `trying revision ${revision.id}`);
     const failing = this.settled?.secrets.filter(({ error }) => error !== undefined).map(({ path }) => path);
     const refusal = revision.secrets.find(({ path, error }) => error !== undefined && !failing?.includes(path))?.error;
-    const error = refusal ?? (await deliver(revision).then(() => undefined, describeError));
+    const error = refusal ?? (await deliver(revision).then(() => undefined, getErrorMessage));
     this.#trial = error === undefined ? { revision, phase: 'running', error: '' } : toResult(error);
     if (error === undefined) this.#startCheck(toResult);
     else this.#options.wake();
@@ -158,7 +159,7 @@ export class HostRollout {
   #startCheck(finish: (error: string) => Trial): void {
     const { signal } = this.#checking;
     const run = async (): Promise<void> => {
-      const error = await checkDelivery(this.#options, signal).then(() => '', describeError);
+      const error = await checkDelivery(this.#options, signal).then(() => '', getErrorMessage);
       if (signal.aborted) return;
       this.#trial = finish(error);
       if (this.#trial.phase === 'failed') this.#options.onFailure();

@@ -2,11 +2,12 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { RequestError } from '@lockstep/client/request-error';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { removeWorkloadDirectory } from '../directory/workload-directory.ts';
 import type { FileSpec } from '@lockstep/service/delivery/file-spec';
 import type { AgentContext } from '../workload/context.ts';
 import { markOutdated } from '../workload/delivered-files.ts';
-import { createLoggedHealth, describeError, type ItemHealth } from '../workload/item-health.ts';
+import { createLoggedHealth, type ItemHealth } from '../workload/item-health.ts';
 import type { StateStore } from '../workload/machine.ts';
 import type { ServiceSpec, SpiffeSpec, WorkloadOptions, WorkloadStatus, StartedWorkload } from '../workload/options.ts';
 import { isRefusedAs } from '../workload/send-request.ts';
@@ -212,7 +213,7 @@ export class ServiceWorkload {
       };
     } catch (cause) {
       throw new DefinitionError(
-        `version ${definition.version} of the definition cannot be delivered: ${describeError(cause)}`,
+        `version ${definition.version} of the definition cannot be delivered: ${getErrorMessage(cause)}`,
         { cause },
       );
     }

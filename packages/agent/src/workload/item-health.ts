@@ -1,4 +1,5 @@
 import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import { getErrorMessage } from '@lockstep/contract/errors';
 
 /** Writes one log line. The message must hold no secret. */
 export type Log = (level: 'info' | 'warn', message: string, fields?: { readonly [name: string]: string }) => void;
@@ -18,7 +19,7 @@ export class ItemHealth {
 
   readonly fail = (error: unknown): void => {
     this.failures += 1;
-    this.#set(describeError(error));
+    this.#set(getErrorMessage(error));
   };
 
   succeed(): void {
@@ -60,5 +61,3 @@ export function createLoggedHealth(
     onChange?.();
   });
 }
-
-export const describeError = (error: unknown): string => (error instanceof Error ? error.message : String(error));

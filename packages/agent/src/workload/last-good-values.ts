@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { renderFile } from '../files/render-file.ts';
 import { getSourceKey, type SourceValue, type ValueSource } from './source-value.ts';
-import { describeError, type ItemHealth } from './item-health.ts';
+import { type ItemHealth } from './item-health.ts';
 import { renderedBytesMax } from './limits.ts';
 import type { RunStep } from './step-queue.ts';
 import type { WorkloadFile } from './workload-files.ts';
@@ -92,7 +93,7 @@ export class LastGoodValues {
       try {
         this.#renderedBytes += await this.#options.runStep(() => renderFile(file.format, fields).input.length);
       } catch (error) {
-        errors.set(file, describeError(error));
+        errors.set(file, getErrorMessage(error));
       }
     }
     return errors;

@@ -1,5 +1,5 @@
 import { constants, type FileHandle, open, stat, unlink } from 'node:fs/promises';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorCode, LockstepError } from '@lockstep/contract/errors';
 
 export interface OpenAuditFile {
   readonly file: FileHandle;
@@ -65,10 +65,6 @@ async function openOrCreate(path: string, { onWarning }: AuditFileOptions): Prom
     onWarning?.(`the empty file ${path} was not writable, and was replaced; create it for the node's user`);
     return await open(path, flags, 0o600);
   }
-}
-
-function getErrorCode(error: unknown): unknown {
-  return error instanceof Error && 'code' in error ? error.code : undefined;
 }
 
 function describeOpenError(cause: unknown): string {

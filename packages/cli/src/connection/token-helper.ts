@@ -10,7 +10,7 @@ import { formatPrintable } from '../program/output.ts';
 import type { Terminal } from '../program/terminal.ts';
 import { readTextFile } from '../program/text-input.ts';
 import { splitAddresses } from './token-source.ts';
-import { getErrorCode } from '../program/user-files.ts';
+import { describeFileError } from '../program/user-files.ts';
 
 export interface TokenHelper {
   /** An absolute path. */
@@ -81,7 +81,7 @@ export function runTokenHelper(
     },
   );
   if (status === 0) return stdout;
-  const cause = status === null ? (error === undefined ? signal : getErrorCode(error)) : `exit code ${status}`;
+  const cause = status === null ? (error === undefined ? signal : describeFileError(error)) : `exit code ${status}`;
   const output = formatPrintable((token === '' ? stderr : stderr?.replaceAll(token, '(token)'))?.trim() ?? '');
   throw createLocalError(
     `the token helper ${program} failed to ${operation} the token (${cause})${output === '' ? '' : `: ${output}`}`,

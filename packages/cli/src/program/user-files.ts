@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { getErrorCode } from '@lockstep/contract/errors';
 import { replaceFileSync } from '@lockstep/platform/replace-file';
 import { createLocalError } from './failure.ts';
 import { readTextFile } from './text-input.ts';
@@ -21,10 +22,10 @@ export function writePrivateFile(file: string, content: string | Uint8Array): vo
     // Several commands can write the same file at once.
     replaceFileSync(file, content, `${file}.${process.pid}`);
   } catch (cause) {
-    throw createLocalError(`cannot write the file ${file} (${getErrorCode(cause)})`);
+    throw createLocalError(`cannot write the file ${file} (${describeFileError(cause)})`);
   }
 }
 
-export function getErrorCode(cause: unknown): string {
-  return cause instanceof Error && 'code' in cause ? String(cause.code) : 'unknown error';
+export function describeFileError(cause: unknown): string {
+  return getErrorCode(cause) ?? 'unknown error';
 }

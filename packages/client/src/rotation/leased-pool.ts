@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { timerDelayMsMax } from './limits.ts';
 
 /** Time limit for the first query with new credentials. pg has no connection timeout by default. */
@@ -91,8 +92,8 @@ export class LeasedPool<Pool extends DatabasePool> {
 
   /** Copies only a driver error's message and code. Other properties can hold the connection settings. */
   #redact(error: unknown): Error {
-    const code = getErrorCode(error);
-    const message = (error instanceof Error ? error.message : String(error)) || code;
+    const code = getDriverCode(error);
+    const message = getErrorMessage(error) || code;
     const forms = [this.#password, encodeURIComponent(this.#password)];
     return Object.assign(new Error(forms.reduce((text, form) => text.replaceAll(form, '[secret]'), message)), { code });
   }
@@ -113,11 +114,11 @@ const revokedAccountCodes: ReadonlySet<string> = new Set([
 export function mayIndicateRevokedDatabaseUser(error: unknown): boolean {
   // Check the cause too, because ORMs wrap the driver's error.
   return [error, error instanceof Error ? error.cause : undefined].some((one) =>
-    revokedAccountCodes.has(getErrorCode(one)),
+    revokedAccountCodes.has(getDriverCode(one)),
   );
 }
 
-function getErrorCode(error: unknown): string {
+function getDriverCode(error: unknown): string {
   return typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '';
 }
 

@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import type { Client, JsonObject, Outcome } from '../client.ts';
 import { completeMfaLogin, parsePendingMfaLogin, type PasscodeProvider } from '../login-mfa.ts';
 import { RequestError } from '../request-error.ts';
@@ -124,9 +125,7 @@ export class ManagedToken {
       response = await send(await this.#login.data());
     } catch (error) {
       const message =
-        error instanceof RequestError
-          ? error.message
-          : `cannot read the login credentials: ${error instanceof Error ? error.message : String(error)}`;
+        error instanceof RequestError ? error.message : `cannot read the login credentials: ${getErrorMessage(error)}`;
       return { kind: 'refused', code: 'unavailable', message };
     }
     const outcome = await this.#completeMfa(response);

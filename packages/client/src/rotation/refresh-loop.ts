@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { RequestError } from '../request-error.ts';
 import {
   renewalDelayMsMin,
@@ -158,7 +159,7 @@ export function computeUsableLifetimeMs(startMs: number, expiresMs: number, nowM
 
 /** Passes a background failure to `onError`. Never throws, even if `onError` does. */
 export function reportError({ onError }: BackgroundOptions, action: string, cause: unknown): void {
-  const message = `cannot ${action}: ${cause instanceof Error ? cause.message : String(cause)}`;
+  const message = `cannot ${action}: ${getErrorMessage(cause)}`;
   const error = Object.assign(new Error(message, { cause }), { action });
   const warn = (): void => process.emitWarning(error.message, 'LockstepWarning');
   if (onError === undefined) warn();

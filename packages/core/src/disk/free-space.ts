@@ -1,3 +1,4 @@
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { criticalFreeSpaceRatio, freeSpaceCheckIntervalMs, freeSpaceRecoveryChecks } from '../limits.ts';
 import type { FreeSpaceLevel } from '../peers/node-report.ts';
 import type { Clock } from '../clocks/timings.ts';
@@ -78,8 +79,7 @@ export class FreeSpaceMonitor {
       this.#hasFailed = false;
     } catch (cause) {
       // Keep the last value. If the disk has failed, the next write will detect it.
-      if (!this.#hasFailed)
-        log('disk-space-unknown', { reason: cause instanceof Error ? cause.message : String(cause) });
+      if (!this.#hasFailed) log('disk-space-unknown', { reason: getErrorMessage(cause) });
       this.#hasFailed = true;
     }
     if (!this.#isStopped) this.#cancelTimer = clock.setTimer(freeSpaceCheckIntervalMs, () => void this.#measure());

@@ -1,3 +1,5 @@
+import { getErrorCode } from '@lockstep/contract/errors';
+
 /**
  * Error codes for a full, over-quota or failing disk. EROFS is included because a failed file system is remounted
  * read-only.
@@ -18,7 +20,7 @@ const databaseDiskErrorPattern =
 export function isDiskFailure(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   return (
-    ('code' in error && diskErrorCodes.includes(error.code)) ||
+    diskErrorCodes.includes(getErrorCode(error)) ||
     databaseDiskErrorPattern.test(error.message) ||
     isDiskFailure(error.cause)
   );

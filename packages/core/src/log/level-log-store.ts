@@ -1,4 +1,4 @@
-import { assert, LockstepError } from '@lockstep/contract/errors';
+import { assert, getErrorMessage, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
 import type { LevelDbSpaceReclaimer } from './space-reclaimer.ts';
@@ -219,7 +219,7 @@ export class LevelDbLogStore implements LogStore {
     this.#state = 'poisoned';
     this.#calls.length = 0;
     clearTimeout(this.#markerTimer);
-    const message = cause instanceof Error ? cause.message : String(cause);
+    const message = getErrorMessage(cause);
     this.#onFatal(new LockstepError('internal', `log store failed and is permanently closed: ${message}`, { cause }));
   }
 

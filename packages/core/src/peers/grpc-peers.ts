@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorMessage, LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
 import { defaultRaftTimings } from '../clocks/timings.ts';
 import { PeerHandshakeValidator, buildHelloFrame, type PeerIdentity } from './handshake.ts';
@@ -188,7 +188,7 @@ class PeerConnections {
     this.refusals.refused({
       node,
       remote: call.getPeer(),
-      reason: error instanceof Error ? error.message : String(error),
+      reason: getErrorMessage(error),
     });
     const { proveRefusal } = this.#options.events;
     refuseCall(call, error, error instanceof RejectedByPeerError ? proveRefusal?.(node, error.refusal) : undefined);

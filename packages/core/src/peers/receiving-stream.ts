@@ -1,5 +1,6 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { computeBackoffMs } from '@lockstep/contract/backoff';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
 import { fetchEpochProof } from './epoch-proof.ts';
 import { requireMessagesMatchConnection } from './pack-frames.ts';
@@ -113,7 +114,7 @@ export class ReceivingStream {
     } catch (error) {
       // The peer violated the protocol, so wait for the maximum delay before reconnecting.
       this.#attempts = Number.MAX_SAFE_INTEGER;
-      this.#scheduleReconnect(attempt, error instanceof Error ? error.message : String(error));
+      this.#scheduleReconnect(attempt, getErrorMessage(error));
       return;
     }
     events.onMessages(this.#node, messages);

@@ -1,5 +1,5 @@
 import type { ClientReadableStream, ServerWritableStream, ServiceError } from '@grpc/grpc-js';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorMessage, LockstepError } from '@lockstep/contract/errors';
 import { snapshotChunkBytesMax } from './limits.ts';
 import type { PeerDialer } from './peer-dialer.ts';
 import { passThroughBuffer, pullSnapshotMethodPath, toBuffer } from './peer-method.ts';
@@ -91,7 +91,7 @@ class Pull {
     try {
       chunk = decodeSnapshotChunk(frame);
     } catch (error) {
-      this.fail(error instanceof Error ? error.message : String(error));
+      this.fail(getErrorMessage(error));
       return;
     }
     if (chunk.offset !== this.#offset) {

@@ -4,6 +4,7 @@ import { closeSync, existsSync, fstatSync, readdirSync } from 'node:fs';
 import { createRequire, isBuiltin, registerHooks, stripTypeScriptTypes } from 'node:module';
 import { Socket } from 'node:net';
 import { compileFunction } from 'node:vm';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { type PluginMessage, readMessages, sendMessage } from './messages.ts';
@@ -122,8 +123,4 @@ function classifyError(error: unknown): string {
   if (error instanceof Error && 'isLoginRefused' in error) return 'login-refused';
   // System call errors, such as ECONNREFUSED and ETIMEDOUT, mean that the database is unreachable.
   return error instanceof Error && 'syscall' in error ? 'unavailable' : 'refused';
-}
-
-function getErrorMessage(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,4 +1,4 @@
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorMessage, LockstepError } from '@lockstep/contract/errors';
 import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
@@ -98,7 +98,7 @@ export class MysqlSessionPool {
     if (context.signal.aborted || isTimeout(error))
       return new LockstepError('unavailable', `${name} did not answer in time`);
     const number = getErrorNumber(error);
-    const rawMessage = error instanceof Error ? error.message : String(error);
+    const rawMessage = getErrorMessage(error);
     const message = redactStatementSecrets(truncateText(rawMessage, errorMessageLengthMax), context.secrets);
     if (number === undefined)
       return new LockstepError(

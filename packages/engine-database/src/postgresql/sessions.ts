@@ -1,4 +1,4 @@
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
@@ -104,14 +104,11 @@ export class PostgresqlSessionPool {
     if (context.signal.aborted || isTimeout(error))
       return new LockstepError('unavailable', `${name} did not answer in time`);
     const state = getSqlState(error);
-    const message = redactStatementSecrets(
-      truncateText(getErrorMessage(error), errorMessageLengthMax),
-      context.secrets,
-    );
+    const message = redactStatementSecrets(truncateText(describeError(error), errorMessageLengthMax), context.secrets);
     if (state === undefined)
       return new LockstepError(
         'unavailable',
-        `${name} can't be reached: ${explainUntrustedCertificate(message, 'tls_ca') || getErrorCode(error)}`,
+        `${name} can't be reached: ${explainUntrustedCertificate(message, 'tls_ca') || (getErrorCode(error) ?? 'unknown error')}`,
       );
     const description = `${name} returned an error: ${message} (SQLSTATE ${state})`;
     if (state === invalidPassword) return new LoginRefused(description);
@@ -138,13 +135,9 @@ function getSqlState(error: unknown): string | undefined {
  * Returns the error message. Includes the detail only for privilege errors, because other details can contain table
  * data.
  */
-function getErrorMessage(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const includesDetail =
     error instanceof DatabaseError && error.code === insufficientPrivilege && error.detail !== undefined;
   return includesDetail ? `${error.message}: ${error.detail}` : error.message;
-}
-
-function getErrorCode(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : 'unknown error';
 }

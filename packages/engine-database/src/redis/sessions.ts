@@ -1,4 +1,4 @@
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorMessage, LockstepError } from '@lockstep/contract/errors';
 import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
@@ -81,7 +81,7 @@ export class RedisSessionPool {
     if (error instanceof LockstepError) return error;
     const name = `Redis at ${this.#address.host}:${this.#address.port}`;
     if (signal.aborted || isTimeout(error)) return new LockstepError('unavailable', `${name} did not answer in time`);
-    const message = truncateText(error instanceof Error ? error.message : String(error), errorMessageLengthMax);
+    const message = truncateText(getErrorMessage(error), errorMessageLengthMax);
     if (!(error instanceof RedisReplyError))
       return new LockstepError(
         'unavailable',

@@ -7,6 +7,7 @@ import { strings } from '@bufbuild/cel/ext';
 import { create, createFileRegistry, toJson } from '@bufbuild/protobuf';
 import { isReflectMessage } from '@bufbuild/protobuf/reflect';
 import { FileDescriptorSetSchema, timestampFromMs, TimestampSchema } from '@bufbuild/protobuf/wkt';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { checkCelReferences } from './check-references.ts';
 import { describeCelMessages, celNamespace } from './messages.ts';
 
@@ -40,7 +41,7 @@ export function runCelProgram(work: CelTask): CelResult {
     // The `node:vm` timeout interrupts all synchronous code, including the CEL evaluator.
     return runInNewContext('run()', { run: () => evaluate(work) }, { timeout: work.millisecondsMax });
   } catch (error) {
-    return { kind: 'error', reason: truncate(error instanceof Error ? error.message : String(error)) };
+    return { kind: 'error', reason: truncate(getErrorMessage(error)) };
   }
 }
 
@@ -93,7 +94,7 @@ function parseExpression(label: string, expression: string): ReturnType<typeof c
   try {
     return cel.parse(expression);
   } catch (cause) {
-    throw new Error(`${label}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+    throw new Error(`${label}: ${getErrorMessage(cause)}`, { cause });
   }
 }
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { type Server, status } from '@grpc/grpc-js';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorMessage, LockstepError } from '@lockstep/contract/errors';
 import { redact } from '@lockstep/contract/redact';
 import { concurrentPluginCallsMax, unresponsivePluginTimeoutMs, pluginStartTimeoutMs } from '../limits.ts';
 import { copyVerifiedPluginFile } from '../pinned-file.ts';
@@ -203,7 +203,7 @@ export async function startVaultPluginProcess(
     });
     const abortStartup = (error: unknown): LockstepError => {
       program.kill();
-      const text = redact(error instanceof Error ? error.message : String(error), Object.values(configuredEnv));
+      const text = redact(getErrorMessage(error), Object.values(configuredEnv));
       // The plugin's output follows the first colon. The log and the mount's clients get the message, but not the hint.
       const [reason, hint] = protocol.quotesOutput ? [text] : text.split(/: (.*)/s);
       return new LockstepError('unavailable', `the plugin "${file.name}" ${reason}`, { cause: error, hint });

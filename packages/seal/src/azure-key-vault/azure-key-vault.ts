@@ -1,4 +1,5 @@
 import type { TokenCredential } from '@azure/identity';
+import { getErrorCode } from '@lockstep/contract/errors';
 import { SealError, type SealFailureReason } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { markTrustAnchors } from '@lockstep/net/tls-options';
@@ -125,7 +126,7 @@ async function createCredential(settings: AzureKeyVaultSettings): Promise<TokenC
 
 function classifyError(error: unknown): SealFailureReason {
   // Check for parse errors first, because they also carry the response's status code.
-  const isParseError = error instanceof Error && 'code' in error && error.code === 'PARSE_ERROR';
+  const isParseError = getErrorCode(error) === 'PARSE_ERROR';
   if (isParseError || error instanceof SyntaxError || error instanceof TypeError) return 'invalid-response';
   const status = getStatusCode(error);
   if (status !== undefined) return classifyHttpStatus(status);

@@ -1,3 +1,5 @@
+import { getErrorMessage } from '@lockstep/contract/errors';
+
 /** A function call that is sent to a worker thread or child process. `module` is a URL. */
 export interface OffloadedFunctionCall {
   readonly module: string;
@@ -11,7 +13,7 @@ export async function runOffloadedFunction(call: OffloadedFunctionCall): Promise
     const loaded: { readonly [name: string]: (argument: unknown) => unknown } = await import(call.module);
     return { result: await loaded[call.exportName]?.(call.argument) };
   } catch (error) {
-    return { error: error instanceof Error ? error.message : String(error) };
+    return { error: getErrorMessage(error) };
   }
 }
 

@@ -1,4 +1,4 @@
-import { assertionPrefix, type ErrorCode, LockstepError } from '@lockstep/contract/errors';
+import { assertionPrefix, type ErrorCode, getErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { pino } from 'pino';
 import { formatLogLine, type LogFormat } from './log-format.ts';
 import { isLevelEnabled, LoggerLevels, type LoggerName, type LogLevel } from './log-levels.ts';
@@ -143,7 +143,7 @@ function hasSafeMessage(error: Error): boolean {
   return (
     error instanceof LockstepError ||
     'syscall' in error ||
-    ('code' in error && String(error.code).startsWith('LEVEL_')) ||
+    (getErrorCode(error) ?? '').startsWith('LEVEL_') ||
     error.message.startsWith(assertionPrefix) ||
     /^[^\n]*\/core\/(?:src|dist)\//.test(getStackFrames(error))
   );

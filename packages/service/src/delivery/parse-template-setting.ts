@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { readTextFile } from '@lockstep/client/text-file';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import type { TemplateFormat } from './file-spec.ts';
 import { parseTemplate } from './parse-template.ts';
 import type { Setting } from './setting.ts';
@@ -29,7 +30,7 @@ export function parseTemplateSetting(
   try {
     parseTemplate(text, sourceNames);
   } catch (error) {
-    setting.fail(`is invalid at ${error instanceof Error ? error.message : String(error)}`);
+    setting.fail(`is invalid at ${getErrorMessage(error)}`);
   }
   return { kind: 'template', text, sourceNames };
 }
@@ -42,7 +43,7 @@ function readTemplateFile(setting: Setting, directory: string | undefined): stri
     const status = statSync(path);
     if (status.isFile() && status.size <= templateBytesMax) text = readTextFile(path);
   } catch (error) {
-    setting.fail(`cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+    setting.fail(`cannot be read: ${getErrorMessage(error)}`);
   }
   // An empty file is probably one that is being replaced.
   if (text !== '') return text;

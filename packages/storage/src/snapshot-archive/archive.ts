@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { crc32, createGunzip } from 'node:zlib';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { decompressionOverheadBytesMax, decompressionRatioMax, savedSnapshotChunkBytes } from './limits.ts';
 import { padToBlock, tarBlockBytes, tarHeader } from '../tar.ts';
 
@@ -124,7 +124,7 @@ async function* decompress(data: AsyncIterable<Uint8Array>): AsyncGenerator<Buff
     }
   } catch (cause) {
     if (cause instanceof LockstepError) throw cause;
-    const isTruncated = cause instanceof Error && 'code' in cause && cause.code === 'Z_BUF_ERROR';
+    const isTruncated = getErrorCode(cause) === 'Z_BUF_ERROR';
     const reason = isTruncated ? 'the file is truncated' : 'the file is corrupt: its archive cannot be decompressed';
     throw new LockstepError('invalid-input', reason, { cause });
   } finally {

@@ -1,6 +1,6 @@
 import { access, type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { syncPath } from '@lockstep/platform/files';
 
 export const partialFileSuffix = '.part';
@@ -50,7 +50,7 @@ async function openNew(file: string): Promise<FileHandle> {
   try {
     return await open(file, 'wx', 0o600);
   } catch (cause) {
-    const code = cause instanceof Error && 'code' in cause ? String(cause.code) : 'unreadable';
+    const code = getErrorCode(cause) ?? 'unreadable';
     throw new LockstepError('failed-precondition', `can't write ${file}: ${code}`, { cause });
   }
 }

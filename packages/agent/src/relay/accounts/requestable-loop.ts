@@ -1,4 +1,5 @@
 import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { requestedRunIntervalMsMin } from '../limits.ts';
 
 type Task = ConstructorParameters<typeof RefreshLoop>[0];
@@ -51,7 +52,7 @@ export class RequestableLoop {
       requested?.resolve();
       return delayMs;
     } catch (error) {
-      this.#error = error instanceof Error ? error.message : String(error);
+      this.#error = getErrorMessage(error);
       requested?.reject(error);
       throw error;
     }

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { command } from '../../program/command.ts';
 import { createLocalError, localErrorExitCode } from '../../program/failure.ts';
 import type { Terminal } from '../../program/terminal.ts';
-import { getErrorCode } from '../../program/user-files.ts';
+import { describeFileError } from '../../program/user-files.ts';
 import { readFileOrStdin } from '../../program/text-input.ts';
 
 /** Builds the `lockstep policy fmt` command, which needs no server. */
@@ -49,6 +49,6 @@ function writePolicy(file: string, text: string): void {
   try {
     writeFileSync(file, text);
   } catch (cause) {
-    throw createLocalError(`cannot write the file ${file} (${getErrorCode(cause)})`);
+    throw createLocalError(`cannot write the file ${file} (${describeFileError(cause)})`);
   }
 }

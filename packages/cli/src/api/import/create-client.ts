@@ -1,5 +1,6 @@
 import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
 import { type HttpNodeConnectionPool, openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { createMigrationClient, type MigrationClient } from '@lockstep/importer/migration-client';
 import { buildNamespaceHeader } from '../../connection/api.ts';
 import { createLocalError } from '../../program/failure.ts';
@@ -31,6 +32,6 @@ export function openConnectionPool(settings: ClientSettings): HttpNodeConnection
     const tls = { ca, skipVerify, selectProxy, gatewayHeaders, ...(serverName === undefined ? {} : { serverName }) };
     return openHttpNodeConnectionPool(parseAddress(address, defaultPort), tls);
   } catch (error) {
-    throw createLocalError(error instanceof Error ? error.message : String(error));
+    throw createLocalError(getErrorMessage(error));
   }
 }

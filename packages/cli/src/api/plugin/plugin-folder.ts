@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, join, resolve } from 'node:path';
 import { shell } from '@lockstep/contract/command-line';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { isObject } from '@lockstep/contract/fields';
@@ -92,7 +93,7 @@ export async function checkPlugin(folder: string, terminal: Terminal): Promise<b
     for (const { name, run } of createConformanceChecks(() => subject)) {
       const reason = await run().then(
         () => undefined,
-        (error: unknown) => (error instanceof Error ? error.message : String(error)),
+        (error: unknown) => getErrorMessage(error),
       );
       terminal.print(reason === undefined ? `ok    ${name}\n` : `FAIL  ${name}\n      ${reason}\n`);
       if (reason !== undefined) failed += 1;

@@ -2,6 +2,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { decodeLossily } from '@lockstep/client/text-decoding';
 import type { ReadOptions } from '@lockstep/client/text-file';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { createTarArchive } from '@lockstep/storage/tar';
 import { type Command, Option } from 'commander';
 import { createApiClient } from '../../connection/api.ts';
@@ -93,7 +94,7 @@ async function writeSupportBundle(
   try {
     writeFileSync(output, gzipSync(createTarArchive(entries, now.getTime())), { flag: 'wx', mode: 0o600 });
   } catch (cause) {
-    throw createLocalError(`cannot write ${output}: ${cause instanceof Error ? cause.message : String(cause)}`);
+    throw createLocalError(`cannot write ${output}: ${getErrorMessage(cause)}`);
   }
   const responding = nodes.filter(({ responded }) => responded).length;
   if (responding === 0) exitWith(remoteErrorExitCode);

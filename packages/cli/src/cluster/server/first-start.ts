@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import type { FirstStartCallbackArgs } from '@lockstep/server/run-server';
 import { type ApiClient, createApiClient } from '../../connection/api.ts';
 import { applyPlanStep, buildPlan, getFullPath, requirePossibleSteps } from '../../config/cluster-file/plan.ts';
@@ -44,7 +45,7 @@ export async function applyClusterFileOnFirstStart(
       await setTimeout(leaderPollMs, undefined, { ref: false });
     } catch (error) {
       const level = ++failures > toleratedFailuresMax ? 'error' : 'warn';
-      log[level]('first-start-retrying', { reason: error instanceof Error ? error.message : String(error) });
+      log[level]('first-start-retrying', { reason: getErrorMessage(error) });
       await setTimeout(retryDelayMs, undefined, { ref: false });
     }
   }

@@ -3,7 +3,7 @@ import { mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { disableCoreDumps } from '@lockstep/platform/core-dumps';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorMessage, LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import type { RunningNode } from '@lockstep/server/node/running-node';
 import { type ApiClient, createApiClient } from '../../connection/api.ts';
@@ -154,11 +154,7 @@ async function openTemporaryNode(folder: string, opener: UnsealMethod): Promise<
   };
   let failure: unknown;
   const failed = (cause: unknown): CliError =>
-    new CliError(
-      remoteErrorExitCode,
-      `the snapshot can't be opened: ${cause instanceof Error ? cause.message : String(cause)}`,
-      logged.trim(),
-    );
+    new CliError(remoteErrorExitCode, `the snapshot can't be opened: ${getErrorMessage(cause)}`, logged.trim());
   try {
     await bootstrapCluster(source, { nowMs: wallMs(), isDryRun: false });
     const log = createLogger({ node: 'proof', wallMs, write });

@@ -12,7 +12,7 @@ import { createLocalError } from '../../program/failure.ts';
 import { formatValue } from '../../program/output.ts';
 import { parseAnswer } from '../../config/starting-files/answers.ts';
 import { defaultPort } from '../../connection/token-source.ts';
-import { getErrorCode } from '../../program/user-files.ts';
+import { describeFileError } from '../../program/user-files.ts';
 import { auditBytesMax, auditFileBytesMax } from './limits.ts';
 import type { NodeFolder } from './node-folder.ts';
 import { defaultSealName, listSealKeyFiles } from './seal-keys.ts';
@@ -124,7 +124,7 @@ export async function requireFreePorts(config: DynamicMembershipConfig): Promise
   for (const { host, port } of listeners.map((name) => config[name])) {
     const server = createServer((socket) => socket.destroy()).listen(port, host);
     await once(server, 'listening').catch((error: unknown) => {
-      const code = getErrorCode(error);
+      const code = describeFileError(error);
       throw createLocalError(
         code === 'EADDRINUSE'
           ? `port ${port} is in use by another program`

@@ -4,7 +4,7 @@ import { listDirectory } from '../cluster-file/file-options.ts';
 import { readClusterFileForPlan } from '../cluster-file/read-file.ts';
 import { normalizePath } from '../cluster-file/unique-resources.ts';
 import { CliError, createLocalError } from '../../program/failure.ts';
-import { getErrorCode, readOptionalFile } from '../../program/user-files.ts';
+import { describeFileError, readOptionalFile } from '../../program/user-files.ts';
 
 export interface NewFile {
   /** The path, relative to the folder. */
@@ -61,7 +61,7 @@ export class ConfigFolder {
     try {
       writeFileSync(path, file.content, { flag: 'wx', mode: isSecret(file) ? 0o600 : 0o644, flush: true });
     } catch (error) {
-      throw getErrorCode(error) === 'EEXIST' ? createLocalError(`${path} already exists`) : error;
+      throw describeFileError(error) === 'EEXIST' ? createLocalError(`${path} already exists`) : error;
     }
     this.#written.push(path);
   }

@@ -6,7 +6,7 @@ import { listClusterFiles } from '../cluster-file/file-options.ts';
 import { readClusterFileForPlan } from '../cluster-file/read-file.ts';
 import { parseYamlFile, readClusterFileText } from '../cluster-file/strict-yaml.ts';
 import { createLocalError } from '../../program/failure.ts';
-import { getErrorCode } from '../../program/user-files.ts';
+import { describeFileError } from '../../program/user-files.ts';
 
 const manualEditHint = 'Remove the name there, and try again.';
 
@@ -39,7 +39,7 @@ export function removeUser(folder: string, name: string, report: (line: string) 
     }
     rmSync(own);
   } catch (error) {
-    throw createLocalError(`cannot change the files in ${folder}: ${getErrorCode(error)}`);
+    throw createLocalError(`cannot change the files in ${folder}: ${describeFileError(error)}`);
   }
   report(`Deleted ${own}`);
 }

@@ -9,7 +9,7 @@ import type { HostCredentials } from '@lockstep/reports/service-reports';
 import { isEmptyDocument } from '@lockstep/yaml/bounded-yaml';
 import { type Document, isMap, isScalar, isSeq, parseAllDocuments, parseDocument } from 'yaml';
 import { createLocalError } from '../../program/failure.ts';
-import { getErrorCode, readOptionalFile } from '../../program/user-files.ts';
+import { describeFileError, readOptionalFile } from '../../program/user-files.ts';
 import type { EnrollmentToken } from '../host/enrollment-token.ts';
 
 export interface AgentFiles extends Pick<EnrollmentToken, 'regions' | 'namespace'> {
@@ -151,7 +151,7 @@ function stageFiles(files: readonly PlannedFile[], commit: (temporary: string, p
         action(file);
       } catch (cause) {
         throw createLocalError(
-          `cannot write the file ${file.path} (${getErrorCode(cause)})`,
+          `cannot write the file ${file.path} (${describeFileError(cause)})`,
           'Run the command as root, or set --config.',
         );
       }

@@ -4,6 +4,7 @@ import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RelayStatus } from '@lockstep/agent/relay/status';
 import { tryParseDuration } from '@lockstep/contract/duration';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { isJsonObject } from '@lockstep/contract/json';
 import type { Command } from 'commander';
 import { command } from '../../program/command.ts';
@@ -59,7 +60,7 @@ async function readStatus({ host, port }: Address): Promise<readonly RelayStatus
   } catch (error) {
     throw new CliError(
       remoteErrorExitCode,
-      `cannot read the status of a relay at ${host}:${port}: ${error instanceof Error ? error.message : String(error)}`,
+      `cannot read the status of a relay at ${host}:${port}: ${getErrorMessage(error)}`,
       'Start the relay with --metrics-address, and ask on its machine or in its pod, at 127.0.0.1.',
     );
   }

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { ApiResponse } from '../../request/api-request.ts';
 import { uploadResponseTimeoutMs } from '../limits.ts';
 import { parseRequestPath } from '../request-path.ts';
@@ -53,7 +53,7 @@ export class UploadTracker {
 
   /** Returns whether the error is the request timeout of an upload in flight. Node reports it once per request. */
   isUploadTimeout(error: Error, socket: object): boolean {
-    return 'code' in error && error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && this.#sockets.has(socket);
+    return getErrorCode(error) === 'ERR_HTTP_REQUEST_TIMEOUT' && this.#sockets.has(socket);
   }
 }
 
@@ -92,5 +92,5 @@ export async function sendStream(
 }
 
 function isPrematureClose(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ERR_STREAM_PREMATURE_CLOSE';
+  return getErrorCode(error) === 'ERR_STREAM_PREMATURE_CLOSE';
 }

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { getErrorCode } from '@lockstep/contract/errors';
 import { allowedMethods } from './http-request.ts';
 
 /**
@@ -8,7 +9,7 @@ import { allowedMethods } from './http-request.ts';
 export function rejectConnection(error: Error, socket: Duplex): void {
   // Send no error after a TLS handshake timeout. If the handshake completed late, the client would read the error as
   // the response to its request.
-  const hasNoTls = 'code' in error && error.code === 'ERR_TLS_HANDSHAKE_TIMEOUT';
+  const hasNoTls = getErrorCode(error) === 'ERR_TLS_HANDSHAKE_TIMEOUT';
   if (hasNoTls || !socket.writable) {
     socket.destroy();
     return;
@@ -34,7 +35,7 @@ interface ConnectionError {
 }
 
 function classifyError(error: Error): ConnectionError {
-  const code = 'code' in error ? String(error.code) : '';
+  const code = getErrorCode(error) ?? '';
   const createError = (status: number, reason: string, message: string, allow = false): ConnectionError => ({
     status,
     reason,

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { readTextFile } from '@lockstep/client/text-file';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorMessage, LockstepError } from '@lockstep/contract/errors';
 import type {
   DynamicMemberListenerConfig,
   DynamicMembershipConfig,
@@ -126,7 +126,7 @@ function readToken(file: string): string {
   try {
     return readTextFile(file, { source: 'the file' });
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = getErrorMessage(cause);
     throw new LockstepError('invalid-input', `join_token_file names ${file}, which can't be read: ${reason}`, {
       cause,
     });

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { loadCertificates, loadKeyPair } from '@lockstep/client/tls-files';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import type { Logger } from '../../telemetry/log.ts';
 import type { ListenerCertificateStatus } from '../../telemetry/metrics/certificate-gauges.ts';
 import type { DynamicMembershipConfig, ListenerTls } from './config.ts';
@@ -64,7 +65,7 @@ export class CertificateReloader implements Disposable {
 
   #check(): Promise<void> {
     this.#pending ??= this.#load()
-      .catch((error: unknown) => (error instanceof Error ? error.message : String(error)))
+      .catch((error: unknown) => getErrorMessage(error))
       .then((problem) => {
         // Report a problem only if two consecutive polls find it, because the certificate and key files are often
         // replaced one after the other.

@@ -1,5 +1,5 @@
 import { getLocalApiServerUrl, readPodFile } from '@lockstep/net/kubernetes-pod';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorMessage, LockstepError } from '@lockstep/contract/errors';
 import { getMemberRegion } from '@lockstep/core/regions/regions';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
 import { clusterCaStorageKey } from '@lockstep/engine-system/keys';
@@ -39,7 +39,7 @@ export function startCaConfigMapPublisher(node: NodeContext, opened: AsyncDispos
       lastFailure = undefined;
     } catch (error) {
       dueMs = 0;
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = getErrorMessage(error);
       if (reason !== lastFailure && !stopped.signal.aborted)
         log.error('ca-publish-failed', { config_map: target.name, reason });
       lastFailure = reason;

@@ -1,5 +1,5 @@
 import { connect, type TLSSocket } from 'node:tls';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorMessage, LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { getPresentedKeyPin } from '@lockstep/core/peers/peer-pin';
 import { sendRequest } from '@lockstep/net/http-client';
@@ -131,7 +131,7 @@ async function post(
     signal: AbortSignal.timeout(2 * joinRequestTimeoutMs),
     responseBytesMax: joinResponseBytesMax,
   }).catch((error: unknown) => {
-    throw unavailableError(address, error instanceof Error ? error.message : String(error));
+    throw unavailableError(address, getErrorMessage(error));
   });
   try {
     const body: unknown = JSON.parse(response.body.toString());

@@ -9,7 +9,7 @@ import { rm, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { generateToken } from '@lockstep/auth/token/generate-token';
 import type { Reply } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { getErrorMessage, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, textField } from '@lockstep/contract/fields';
 import type { Secret } from '@lockstep/contract/secret';
 import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
@@ -100,7 +100,7 @@ export async function requestBreakGlassToken(
         const encrypted = Buffer.from(await send({ key, seal: seal.name }), 'base64');
         return await seal.unwrap(encrypted, buildSealContext(key), AbortSignal.timeout(unsealTimeoutMs));
       } catch (error) {
-        failures.add(error instanceof Error ? error.message : String(error));
+        failures.add(getErrorMessage(error));
         return undefined;
       }
     });
