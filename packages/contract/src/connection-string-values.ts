@@ -12,6 +12,8 @@ interface QuotedPlace {
   readonly kind: 'quoted';
   readonly dialect: Dialect;
   readonly closingMark: string;
+  /** Whether the quotes enclose settings of their own, as in `Extended Properties="DSN=a;PWD=b"`. */
+  readonly isNested: boolean;
 }
 
 interface UnquotedPlace {
@@ -108,7 +110,12 @@ function parseSettings(
     hasKnownKey ||= knownKey.test(key.trim());
     for (const _offset of listGapOffsets(key)) places.push(undefined);
     if (quoted !== undefined) {
-      const place = { kind: 'quoted', dialect, closingMark: quoted.slice(-1) } as const;
+      const place = {
+        kind: 'quoted',
+        dialect,
+        closingMark: quoted.slice(-1),
+        isNested: dialect !== 'libpq' && quoted.includes('='),
+      } as const;
       for (const _offset of listGapOffsets(quoted)) places.push(place);
     }
     for (const place of listUnquotedPlaces(unquoted?.trimEnd() ?? '', dialect, end < text.length)) places.push(place);
@@ -145,7 +152,8 @@ function needsQuotes(value: string, { dialect, isAtStart, isAtEnd, precedesSetti
   return /[;\p{Cc}]/u.test(value) || (isAtStart && specialStart.test(value)) || (isAtEnd && value !== value.trimEnd());
 }
 
-function escapeWithinQuotes(value: string, { dialect, closingMark }: QuotedPlace): Insertion {
+function escapeWithinQuotes(value: string, { dialect, closingMark, isNested }: QuotedPlace): Insertion {
+  if (isNested && value.includes(';')) return refuse('would end a nested setting: remove its semicolon');
   const isLibpq = dialect === 'libpq';
   const escape = (text: string): string =>
     isLibpq ? text.replace(/['\\]/g, '\\$&') : text.replaceAll(closingMark, closingMark.repeat(2));

@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http';
 import { describe, expect, it } from 'vitest';
-import { assert, errorTable, fieldError, LockstepError } from './errors.ts';
+import { assert, errorTable, fieldError, getErrorCode, getErrorMessage, LockstepError } from './errors.ts';
 
 interface Row {
   readonly grpc: string;
@@ -75,4 +75,12 @@ describe('assert', () => {
     expect(() => assert(false, 'x')).not.toThrow(LockstepError);
     expect(() => assert(true, 'x')).not.toThrow();
   });
+});
+
+it.each([
+  [Object.assign(new Error('gone'), { code: 'ENOENT' }), 'ENOENT', 'gone'],
+  [new DOMException('too late', 'TimeoutError'), undefined, 'too late'],
+  ['text', undefined, 'text'],
+])('reads the code and the message of %s', (error, code, message) => {
+  expect([getErrorCode(error), getErrorMessage(error)]).toEqual([code, message]);
 });

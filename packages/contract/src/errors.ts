@@ -152,10 +152,10 @@ export function getErrorMessage(error: unknown): string {
   return error.message;
 }
 
-/** Returns the `code` of an error, such as `ENOENT`, or undefined if it has none. */
+/** Returns the `code` of an error, such as `ENOENT`. A numeric one, as that of a `DOMException`, names nothing. */
 export function getErrorCode(error: unknown): string | undefined {
   const code: unknown = error instanceof Error ? Reflect.get(error, 'code') : undefined;
-  return typeof code === 'string' || typeof code === 'number' ? String(code) : undefined;
+  return typeof code === 'string' ? code : undefined;
 }
 
 /** Reports whether a file system call failed because its path does not exist. */

@@ -97,6 +97,7 @@ describe('in a connection string', () => {
     ['DSN=a;PWD="${V}"', 'hunter;2', 'braces'],
     ['jdbc:sqlserver://db:1433;password=${V}', 'hunter;2', 'braces'],
     ['jdbc:db2://db:50000/app:user=${V};password=a;', 'hunter;2', 'semicolon'],
+    ['Data Source=db;Extended Properties="DSN=a;PWD=${V}"', 'hunter;2', 'semicolon'],
     ['host=db password=${V}', 'hunter sslmode=disable', 'single quotes'],
     ["dbname = 'a;b' password = ${V}", 'hunter\\2', 'single quotes'],
     ['host=db password=${V}', "'hunter'", 'single quotes'],

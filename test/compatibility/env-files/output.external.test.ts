@@ -11,7 +11,7 @@ const folder = createTemporaryFolder('lockstep-env-output-');
 afterAll(() => folder.remove());
 
 describe('a value with an apostrophe, and a non-ASCII character before a special one', () => {
-  const endings = ['"', '\\', '`', '$', '$5', '\\$', '\\\\n', '1"', '""', '"\nADDED=1\n# end\n', '"中1'];
+  const endings = ['"', '\\', '$', '$5', '\\$', '\\\\n', '1"', '""', '"\nADDED=1\n# end\n', '"中1'];
   const values = ['中', 'я', 'à', '😀'].flatMap((character) => endings.map((ending) => `it's ${character}${ending}`));
   const variables = [...values, 'last'].map((value, index) => ({ name: `V${index}`, value }));
   const text = formatEnvFile(variables);

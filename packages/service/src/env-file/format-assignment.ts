@@ -16,14 +16,15 @@ import { FormatError } from './format-error.ts';
  * To a loader, the first line ends with a comment, and the second replaces its value. To a shell, that `#` is part of
  * a word. The shell sets the variable from ASCII text, and skips the second line as a here-document.
  *
- * @throws {FormatError} If loaders would disagree on the second line.
+ * @throws {FormatError} If loaders would disagree on the second line, or a shell would expand it.
  */
 export function formatEnvAssignment(name: string, value: string): string {
   if (!needsSeveralParts(value)) return formatAssignment(name, value);
   // Docker Compose and `parseEnvFile` need a backslash before such a dollar sign, and python-dotenv would keep it.
-  if (/\$[A-Za-z_{($]/.test(value))
+  // A shell that reads the second line, as after a filter has removed the comments, would run a substitution.
+  if (/\$[A-Za-z_{($[]|`/.test(value))
     throw new FormatError(
-      `${name} has an apostrophe, a non-ASCII character and a "$" that .env loaders would misread; ` +
+      `${name} has an apostrophe, a non-ASCII character and a "$" or backtick that .env loaders would misread; ` +
         'deliver it with lockstep run, as JSON, or in a file of its own',
     );
 

@@ -62,7 +62,7 @@ describe('quoting', async () => {
   }, 120_000);
 
   it('refuses only values with an apostrophe, a non-ASCII character and an expression', () => {
-    for (const word of words.filter(isRefused)) expect(word).toMatch(/^(?=.*')(?=.*\P{ASCII})(?=.*\$[a($])/su);
+    for (const word of words.filter(isRefused)) expect(word).toMatch(/^(?=.*')(?=.*\P{ASCII})(?=.*(?:\$[a($]|`))/su);
   });
 
   describe.each(['bash', 'zsh', 'dash'] as const)('in %s', (shell) => {

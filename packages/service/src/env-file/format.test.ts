@@ -40,6 +40,10 @@ describe('formatEnvFile', () => {
     expect(formatEnvFile([{ name: 'A', value }])).toBe(`A=${quoted}\n`);
   });
 
+  it.each(["it's 中`:>ran`", "it's 中$[1]"])('refuses %s, which would run once its comments are removed', (value) => {
+    expect(() => formatEnvFile([{ name: 'A', value }])).toThrow('deliver it with lockstep run');
+  });
+
   it('is reversed by sh', () => {
     const input = `${formatEnvFile(variables)}printf '%s\\0' ${variables.map(({ name }) => `"$${name}"`).join(' ')}`;
     expect(execFileSync('sh', { input, encoding: 'utf8' }).split('\0').slice(0, -1)).toEqual(values);

@@ -2,8 +2,10 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileRotationBytesMin } from '@lockstep/audit/limits';
 import { queryAuditTrail } from '@lockstep/audit/query-trail';
-import { sortFilesOldestFirst } from '@lockstep/audit/read-trail';
+import { parseHashChainLink, sortFilesOldestFirst } from '@lockstep/audit/read-trail';
 import { type RecordedChainHead, verifyAuditTrail } from '@lockstep/audit/verify-trail';
+import { readAuditChainHeads } from '@lockstep/engine-system/audit/records';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import type { TestResponse } from '../../../support/test-client.ts';
@@ -118,10 +120,16 @@ test('a flood of failed logins deletes only its own kind, and the files still ve
   expect(data).toMatchObject({ requests: [{ outcome: 'succeeded' }] });
   expect(warnings).toEqual([expect.stringContaining('lines of unauthenticated requests')]);
 
-  const readHeads = async (): Promise<readonly RecordedChainHead[]> =>
-    (await root.read('sys/audit-heads', 'data.heads')) as readonly RecordedChainHead[];
-  await expect.poll(readHeads).toHaveLength(2);
-  const heads = await readHeads();
+  // Polling the API would add lines to the main log, whose rotation could then delete one of the files.
+  const { runtime } = node;
+  const lastLine = readFileSync(`${node.auditFile}.unauthenticated`, 'utf8').trimEnd().split('\n').at(-1) ?? '';
+  await expect
+    .poll(() => readAuditChainHeads(runtime.state(clusterMounts.audit), Number(node.id)))
+    .toContainEqual(
+      expect.objectContaining({ device: 'file (unauthenticated)', sequence: parseHashChainLink(lastLine)?.sequence }),
+    );
+  const heads = (await root.read('sys/audit-heads', 'data.heads')) as readonly RecordedChainHead[];
+  expect(heads).toHaveLength(2);
   const files = await listFiles();
   expect(await verifyAuditTrail(files, heads)).toMatchObject({ problems: [], startsAt: undefined });
   const { problems } = await verifyAuditTrail(
@@ -132,7 +140,7 @@ test('a flood of failed logins deletes only its own kind, and the files still ve
 
   const copy = join(dirname(node.auditFile), 'truncated');
   writeFileSync(copy, readFileSync(files.at(-1) ?? '', 'utf8').replace(/[^\n]*\n$/, ''));
-  await expect
-    .poll(async () => (await verifyAuditTrail(files.with(-1, copy), await readHeads())).problems)
-    .toContainEqual(expect.objectContaining({ problem: expect.stringContaining('device file (unauthenticated)') }));
+  expect((await verifyAuditTrail(files.with(-1, copy), heads)).problems).toContainEqual(
+    expect.objectContaining({ problem: expect.stringContaining('device file (unauthenticated)') }),
+  );
 });

@@ -97,6 +97,8 @@ export async function redeemInvitation(
       const key = xor(Buffer.from(padded, 'hex'), Buffer.from(data['pad'], 'hex'));
       return { joinToken, sealKey: { sealName: data['seal'], key } };
     }
+    if (response.status === 200)
+      throw new CliError(remoteErrorExitCode, 'the invitation lacks the seal key, or its name', inviteAgain);
     if ([400, 403].includes(response.status))
       throw new CliError(remoteErrorExitCode, 'the invitation has expired or was used', inviteAgain);
     failures.push(`${address} returned status ${response.status}`);
