@@ -21,7 +21,7 @@ const lostData = [
   'test/integration/node/disk/state-compaction.slow.test.ts',
   'test/integration/node/disk/state-rebuild.slow.test.ts',
   'test/integration/node/graceful-stop.slow.test.ts',
-  'test/integration/request/concurrent-writes.cluster.test.ts',
+  'test/integration/request/racing-writes.cluster.test.ts',
   'test/integration/request/conflicts.slow.test.ts',
   'test/integration/request/durable-settings.cluster.test.ts',
   'test/integration/request/interrupted-writes.slow.test.ts',

@@ -62,8 +62,6 @@ const rows: readonly Row[] = [
   { name: 'linux', part: 'suites', tier: 'gate', limitMinutes: 15,
     summary: 'Run the unit and integration tests that need Linux',
     suites: { linux: [] } },
-  { name: 'demo', part: 'suites', tier: 'gate', limitMinutes: 10,
-    command: 'npm run demo' },
 
   { name: 'extended-slow', part: 'extended', tier: 'full', limitMinutes: 30, isAlone: true,
     summary: 'Run the slow tests that the gate omits',
@@ -76,6 +74,8 @@ const rows: readonly Row[] = [
     suites: { 'extended-cluster': [] }, options: '--workers 1', longOptions: '' },
   { name: 'extended-simulator', part: 'extended', tier: 'full', limitMinutes: 45,
     command: 'npm run simulate --', options: '--seeds 50 --seed $(($SEED+50))' },
+  { name: 'demo', part: 'extended', tier: 'full', limitMinutes: 10,
+    command: 'npm run demo' },
 
   { name: 'console', part: 'suites', tier: 'full', limitMinutes: 15, privilege: 'namespaces',
     summary: 'Test the web console',

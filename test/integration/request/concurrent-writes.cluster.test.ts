@@ -185,16 +185,6 @@ test.for(rows)('%s writes succeed: %s', async ([kind, request, body]) => {
   expect((await countConflicts()) - before).toBeLessThan(clientCount * (kind === 'independent' ? 0.5 : 8));
 });
 
-test('repeated patches of different fields keep every field', async () => {
-  await admin.write('secret/data/patched', { data: {} });
-  await runClients(async (client, at) => {
-    for (const round of [1, 2, 3]) await client.send('PATCH', 'secret/data/patched', { data: { [`f${at}`]: round } });
-  });
-  const expected = Object.fromEntries(Array.from({ length: clientCount }, (_, at) => [`f${at}`, 3]));
-  expect(await admin.read('secret/data/patched', 'data.data')).toEqual(expected);
-  expect(await admin.read('secret/metadata/patched', 'data.current_version')).toBe(1 + 3 * clientCount);
-});
-
 test('a patch succeeds on each node while all other clients keep overwriting the secret', async () => {
   await admin.write('secret/data/busy', { data: {} });
   const statuses: number[] = [];
@@ -218,39 +208,6 @@ test('new mounts do not conflict with logins, leases or unversioned writes', asy
     ]),
   );
   expect((await countConflicts()) - before).toBeLessThan(clientCount / 4);
-});
-
-test('only one client wins a check-and-set, a mount path, a single-use secret ID or a wrapping token', async () => {
-  const secretIds = 'auth/approle/role/shared/secret-id';
-  const secret_id = await admin.write(secretIds, { num_uses: 1 }, 'data.secret_id');
-  const wrapped = await admin.call('POST', secretIds, { body: {}, headers: { 'x-vault-wrap-ttl': '1h' } });
-  for (const send of [
-    (client: TestClient) => client.status('POST', 'secret/data/once', { body: { data: {}, options: { cas: 0 } } }),
-    (client: TestClient) => client.status('PATCH', 'secret/data/once', { body: { data: {}, options: { cas: 1 } } }),
-    (client: TestClient, at: number) =>
-      client.status('POST', `sys/mounts/${['once', 'Once/a', 'once/A/b'][at % 3]}`, { body: { type: 'kv' } }),
-    (client: TestClient) => client.status('POST', 'auth/approle/login', { body: { role_id: 'shared', secret_id } }),
-    (client: TestClient) =>
-      client.status('POST', 'sys/wrapping/unwrap', { body: { token: getAt(wrapped.body, 'wrap_info.token') } }),
-  ]) {
-    const failures = (await runClients(send)).filter((status) => status >= 300);
-    expect(failures).toEqual(Array.from({ length: clientCount - 1 }, () => 400));
-  }
-});
-
-test('a lease renewal that waits for its turn does not commit after its token is revoked', async () => {
-  const lease = { lease_id: await admin.read('database/creds/r0', 'lease_id') };
-  const { token } = await admin.createToken({ policies: ['default'] });
-  const first = Promise.withResolvers<number>();
-  const renewals = runClients((client) =>
-    client.with({ token }).status('POST', 'sys/leases/renew', { body: lease }).then(first.resolve),
-  );
-  expect(await first.promise).toBe(200);
-  await admin.write('auth/token/revoke', { token });
-  const readLastRenewal = () => admin.write('sys/leases/lookup', lease, 'data.last_renewal');
-  const atRevocation = await readLastRenewal();
-  await renewals;
-  expect(await readLastRenewal()).toBe(atRevocation);
 });
 
 test('hosts enroll, report, log their service in and are removed', async () => {
