@@ -6,7 +6,7 @@ import { suiteFolders } from './scripts/ci/steps.ts';
 import { listSuiteTestFiles } from './scripts/test-suites.ts';
 import { pollIntervalMs, waitTimeoutMs } from './test/support/wait.ts';
 
-const sharingSuites = ['unit', 'integration', 'linux', ...dividedSuites.flatMap((one) => [one, `extended-${one}`])];
+const sharingSuites = ['unit', 'integration', ...dividedSuites.flatMap((one) => [one, `extended-${one}`])];
 /** Each file of these suites starts up to six nodes, or shares one installation. */
 const serialSuites = ['install', 'regions', 'region-drill'];
 const otherSuites = Object.keys(suiteFolders).filter(

@@ -1,10 +1,16 @@
 // The gate runs only a part of the costly suites: the files whose failure would mean lost data, or access for the
 // wrong client. `.ci/run extended` runs the others.
 
-export const dividedSuites: readonly string[] = ['slow', 'procedures', 'cluster'];
+export const dividedSuites: readonly string[] = ['slow', 'procedures', 'cluster', 'linux'];
 
 const lostData = [
+  'packages/audit/src/audit-broker.linux.test.ts',
+  'packages/audit/src/file/external-rotation.linux.test.ts',
+  'packages/audit/src/file/file-writer.linux.test.ts',
+  'packages/audit/src/trail.linux.test.ts',
+  'packages/cli/src/api/kv/kv-mistakes.linux.test.ts',
   'packages/cli/src/config/cluster-file/prune/undeclared.slow.test.ts',
+  'packages/core/src/log/level-log.linux.test.ts',
   'packages/core/src/state/compaction.slow.test.ts',
   'packages/engine-database/src/postgresql/rotation.slow.test.ts',
   'packages/storage/src/state-db.slow.test.ts',
@@ -21,25 +27,30 @@ const lostData = [
   'test/integration/node/disk/state-compaction.slow.test.ts',
   'test/integration/node/disk/state-rebuild.slow.test.ts',
   'test/integration/node/graceful-stop.slow.test.ts',
-  'test/integration/request/racing-writes.cluster.test.ts',
   'test/integration/request/conflicts.slow.test.ts',
   'test/integration/request/durable-settings.cluster.test.ts',
   'test/integration/request/interrupted-writes.slow.test.ts',
+  'test/integration/request/racing-writes.cluster.test.ts',
   'test/integration/request/write-outcomes.slow.test.ts',
 ];
 
 /** Who may read what. It includes each file that docs/design/security-review.md cites. */
 const access = [
+  'packages/agent/src/directory/workload-directory.linux.test.ts',
   'packages/auth/src/cert/path-validation.slow.test.ts',
   'packages/cli/src/cluster/debug/debug.cluster.test.ts',
   'packages/cli/src/cluster/members/unproven-member.procedures.test.ts',
   'packages/cli/src/cluster/server/first-start.procedures.test.ts',
   'packages/cli/src/cluster/up/up.procedures.test.ts',
   'packages/cli/src/config/cluster-file/prune/policy-grants.slow.test.ts',
+  'packages/cli/src/workloads/run/run-variables.linux.test.ts',
   'packages/core/src/peers/grpc-peers.slow.test.ts',
   'packages/engine-database/src/postgresql/revocation.slow.test.ts',
   'packages/engine-pki/src/certificates/role-enforcement.slow.test.ts',
   'packages/engine-public-ca/src/orders/orders.slow.test.ts',
+  'packages/plugin-host/src/open-backend-plugin.linux.test.ts',
+  'packages/server/src/listeners/proxy/proxy-protocol.linux.test.ts',
+  'packages/server/src/listeners/unauthenticated-clients.linux.test.ts',
   'test/integration/access/access-grants/credentials.procedures.test.ts',
   'test/integration/access/access-grants/external-systems.slow.test.ts',
   'test/integration/access/access-grants/requests.slow.test.ts',
@@ -54,13 +65,16 @@ const access = [
   'test/integration/access/users/users.slow.test.ts',
   'test/integration/api/advisories/advisories.cluster.test.ts',
   'test/integration/api/advisories/plugin-advisories.slow.test.ts',
+  'test/integration/api/namespaces/anonymous-quotas.linux.test.ts',
   'test/integration/api/namespaces/isolation.slow.test.ts',
   'test/integration/api/namespaces/tenant-quotas.slow.test.ts',
   'test/integration/api/oidc-provider/lifecycle.slow.test.ts',
   'test/integration/api/oidc-provider/protocol.slow.test.ts',
   'test/integration/api/plugins/auth-mounts.slow.test.ts',
+  'test/integration/api/plugins/inherited-files.linux.test.ts',
   'test/integration/api/plugins/plugin-boundary.slow.test.ts',
   'test/integration/api/plugins/secret-mounts.slow.test.ts',
+  'test/integration/api/wrapping/public-responses.linux.test.ts',
   'test/integration/cluster/members/login-mfa.cluster.test.ts',
   'test/integration/cluster/members/member-tokens.slow.test.ts',
   'test/integration/cluster/members/node-certificates.slow.test.ts',

@@ -60,7 +60,7 @@ const rows: readonly Row[] = [
     summary: 'Test writes, leases, seals and request workers with node processes',
     suites: { cluster: [] }, options: '--workers 1', longOptions: '' },
   { name: 'linux', part: 'suites', tier: 'gate', limitMinutes: 15,
-    summary: 'Run the unit and integration tests that need Linux',
+    summary: 'Run the tests of lost data and of access that need Linux',
     suites: { linux: [] } },
 
   { name: 'extended-slow', part: 'extended', tier: 'full', limitMinutes: 30, isAlone: true,
@@ -72,6 +72,9 @@ const rows: readonly Row[] = [
   { name: 'extended-cluster', part: 'extended', tier: 'full', limitMinutes: 30,
     summary: 'Run the cluster tests that the gate omits, such as those of failover and autopilot',
     suites: { 'extended-cluster': [] }, options: '--workers 1', longOptions: '' },
+  { name: 'extended-linux', part: 'extended', tier: 'full', limitMinutes: 15,
+    summary: 'Run the other unit and integration tests that need Linux',
+    suites: { 'extended-linux': [] } },
   { name: 'extended-simulator', part: 'extended', tier: 'full', limitMinutes: 45,
     command: 'npm run simulate --', options: '--seeds 50 --seed $(($SEED+50))' },
   { name: 'demo', part: 'extended', tier: 'full', limitMinutes: 10,

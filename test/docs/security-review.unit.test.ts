@@ -42,6 +42,6 @@ test.each(rows)('$name cites existing tests and their steps', ({ tests, steps })
   expect(steps).toBe([...new Set(links.map(({ file }) => `\`${findStep(file)}\``))].join(', '));
 });
 
-test('the gate runs every slow test, procedure and cluster test that the page cites', () => {
+test('the gate runs every file of a divided suite that the page cites', () => {
   expect(rows.filter(({ steps }) => steps.includes('extended')).map(({ name }) => name)).toEqual([]);
 });

@@ -1,62 +1,12 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { TestCluster } from '../../../support/cluster/test-cluster.ts';
+// A follower decides a request itself, and the leader orders it, so these tests cover both.
+import { expect } from 'vitest';
+import type { TestCluster } from '../../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../../support/cluster/test-node.ts';
-import { loginAdvisories } from './login-advisories.fixture.ts';
-import { oidcProviderAdvisories } from './oidc-provider-advisories.fixture.ts';
-import { pkiAdvisories } from './pki-advisories.fixture.ts';
-import { policyAdvisories } from './policy-advisories.fixture.ts';
-import { jwtAdvisories } from './jwt-advisories.fixture.ts';
-import { tokenAdvisories } from './token-advisories.fixture.ts';
-import { tokenReviewAdvisories } from './token-review-advisories.fixture.ts';
-import { unmountAdvisories } from './unmount-advisories.fixture.ts';
+import { testAdvisories } from './all-advisories.fixture.ts';
 
-// Regression tests for malformed input and for vulnerabilities published in other secrets stores. Each runs on the
-// leader, on a follower, and after a failover.
-let cluster: TestCluster;
-
-beforeAll(async () => {
-  // Use plain HTTP to avoid thousands of TLS handshakes. No test case depends on TLS.
-  cluster = await TestCluster.start({ nodes: 3, hasKv: true });
-  const root = (await cluster.waitForLeader()).client;
-  for (const type of ['approle', 'userpass']) await root.write(`sys/auth/${type}`, { type });
-  await root.write('sys/mounts/ssh', { type: 'ssh' });
-});
-
-afterAll(() => cluster.close());
-
-async function findFollower(): Promise<TestNode> {
+async function findFollower(cluster: TestCluster): Promise<TestNode> {
   const leader = await cluster.waitForLeader();
   return cluster.nodes.find((node) => node !== leader) ?? expect.unreachable();
 }
 
-async function failOverOnce(): Promise<TestNode> {
-  if (cluster.nodes.every((node) => node.process.isRunning)) await (await cluster.waitForLeader()).process.kill();
-  return await cluster.waitForLeader();
-}
-
-const advisories = [
-  ...policyAdvisories,
-  ...loginAdvisories,
-  ...jwtAdvisories,
-  ...tokenReviewAdvisories,
-  ...tokenAdvisories,
-  ...unmountAdvisories,
-  ...pkiAdvisories,
-  ...oidcProviderAdvisories,
-];
-
-describe.each([
-  ['the leader', () => cluster.waitForLeader()],
-  ['a follower', findFollower],
-  ['the new leader after a failover', failOverOnce],
-])('on %s', (_, findNode) => {
-  // The failover must precede the concurrent cases, or each of them would kill a leader.
-  beforeAll(async () => {
-    await findNode();
-  });
-  for (const { name, isExclusive, run, expected } of advisories)
-    test(name, { concurrent: isExclusive !== true }, async () => {
-      const node = await findNode();
-      expect(await run(node.client, cluster)).toEqual(expected);
-    });
-});
+testAdvisories([['a follower', findFollower]]);
