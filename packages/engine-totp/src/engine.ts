@@ -10,7 +10,7 @@ import { checkCode, generateCurrentCode } from './codes.ts';
 import { type TotpFact, totpFacts } from './facts.generated.ts';
 import { totpRecordPrefix } from './keys.ts';
 import { readTotpKey } from './records.ts';
-import { keyFields, nameField, writeKey } from './write-key.ts';
+import { getStoredKey, keyFields, nameField, writeKey } from './write-key.ts';
 
 /** Maximum keys in a list response. Longer lists must be paginated, because a truncated list would look complete. */
 const keysPerListResponseMax = 20_000;
@@ -59,6 +59,7 @@ export const totp: Engine = defineEngine<TotpFact>({
         common: ['generate', 'issuer', 'account_name', 'url'],
         actions: [{ title: 'Generate a code', method: 'GET', path: 'code/{name}' }],
       },
+      storedSecrets: getStoredKey,
       handle: writeKey,
     }),
     route.reviewed({

@@ -1,6 +1,8 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField, textField, type FieldValues } from '@lockstep/contract/fields';
+import type { StoredSecrets } from '@lockstep/contract/route-members';
+import { Secret } from '@lockstep/contract/secret';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { renderQrCodePng } from '@lockstep/otp/barcode';
 import { decodeBase32 } from '@lockstep/otp/base32';
@@ -63,6 +65,16 @@ export function writeKey(call: Call, request: WriteTotpKeyRequest): Decision<Tot
     throwInvalidInput(`issuer and account_name must fit in a url of ${otpauthUrlLengthMax} characters`);
   const image = request.qr_size === 0 ? {} : { barcode: renderQrCodePng(url, request.qr_size).toString('base64') };
   return { facts: [fact], reply: { data: { ...image, url } }, isSecret: true };
+}
+
+/** A declared key may be in any form of base32, or in a URL. */
+export function getStoredKey({ state }: Call, request: WriteTotpKeyRequest): StoredSecrets {
+  const isStored = (): boolean => {
+    const { key } = request.url === '' ? request : parseOtpauthUrl(request);
+    const stored = readTotpKey(state, request.name)?.secret;
+    return stored !== undefined && new Secret(Buffer.from(stored)).equals(new Secret(decodeSecret(key)));
+  };
+  return { key: isStored, url: isStored };
 }
 
 /** Carries over the record of used codes if the same TOTP secret is written again, so that those codes stay invalid. */

@@ -246,7 +246,7 @@ async function planResource(api: ApiClient, declared: DeclaredResource, isNew: b
     throw createLocalError(`${declared.place}: ${path} declares no write-only field that --rewrite could write`);
   const differences = [...readable, ...(writeOnly?.differences ?? [])];
   if (differences.length === 0) return { writeOnly };
-  const impossible = await listImpossibleChanges(api, declared, differences, current);
+  const impossible = await listImpossibleChanges(api, declared, differences, { current, writeOnly });
   const obstacles = [...impossible, ...(writeOnly?.obstacles ?? [])];
   const reenables = reenablesEntity(path, current, differences);
   return { step: { path, kind: 'change', differences, declared, obstacles, reenables, writeOnly }, writeOnly };
@@ -317,9 +317,9 @@ async function recordCreation(api: ApiClient, declared: DeclaredResource): Promi
 /** Describes each difference that the cluster cannot apply to an existing resource. The texts contain no values. */
 async function listImpossibleChanges(
   api: ApiClient,
-  { kind, path, data }: DeclaredResource,
+  { kind, path, data, rewrites }: DeclaredResource,
   differences: readonly FieldDifference[],
-  current: JsonObject,
+  { current, writeOnly }: { readonly current: JsonObject; readonly writeOnly: WriteOnlyPlan | undefined },
 ): Promise<readonly string[]> {
   const names = differences.map(({ field }) => field);
   if (kind === 'audit') return [`${names.join(', ')} cannot be changed: disable the device first`];
@@ -335,7 +335,13 @@ async function listImpossibleChanges(
   }
   const schema = kind === 'object' || kind === 'identity' ? await readRouteSchema(api, getRoutePath(path)) : undefined;
   if (schema === undefined) return [];
-  if (!schema.isEditable) return [`${names.join(', ')} cannot be changed, because a write would replace the resource`];
+  if (!schema.isEditable) {
+    // A file that has the resource's secret can replace it without a loss, if the user asks for that.
+    const hasSecret = writeOnly?.recorded.some((name) => !writeOnly.found.options.includes(name)) === true;
+    if (hasSecret && rewrites === true) return [];
+    const remedy = hasSecret ? '; to replace it, pass --rewrite' : '';
+    return [`${names.join(', ')} cannot be changed, because a write would replace the resource${remedy}`];
+  }
   return differences.flatMap(({ field, now }) => {
     const rule = getNestedObject(schema.fields, field)['x-lockstep-immutable'];
     if (rule === 'always') return [`${field} cannot be changed after creation`];

@@ -138,6 +138,7 @@ const uncomparedReasons = {
   unknown:
     'the cluster has no hash of their last declaration, and may hold newer or older values. ' +
     'To write the declared values, pass --rewrite PATH. To keep those of the cluster, pass --keep-values',
+  kept: 'with --keep-values, the cluster keeps its own values, which may differ from the declared ones',
   unresolved: 'their values are not available',
   denied: 'this token may not write them, or the cluster is too old',
 } as const;

@@ -314,6 +314,31 @@ test('takes over an object that was created with options which no read returns',
   expect(await cluster.lockstep('apply', { objects: { 'codes/keys/ann': key } })).toEqual(unchanged);
 });
 
+test('compares the key of a TOTP account, and replaces it only with --rewrite', async () => {
+  const path = 'shared-codes/keys/ops';
+  const build = (key: string) => ({ key, issuer: 'Shop', account_name: 'ops' });
+  const apply = (line: string, key: string) => cluster.lockstep(line, { objects: { [path]: build(key) } });
+  await cluster.write('sys/mounts/shared-codes', { type: 'totp' });
+  await cluster.write(path, build('MZXW6YTB'));
+  expect(await apply('apply', 'mzxw 6ytb')).toEqual(unchanged);
+  expect(await apply('apply', 'GEZDGNBV')).toMatchObject({ code: 1, err: expect.stringContaining('--rewrite') });
+  await cluster.write(path, build('GEZDGNBV'));
+  expect(await apply('apply', 'GEZDGNBV')).toEqual(unchanged);
+  expect((await apply(`apply --rewrite ${path}`, 'MFRGGZDF')).code).toBe(0);
+  const body = { path, data: build('MFRGGZDF'), fields: ['key'] };
+  await cluster.write('sys/declared-values/record', { ...body, fields: [], other_fields: 'unconfirm' });
+  expect(await cluster.write('sys/declared-values/compare', body)).toEqual({ fields: { key: 'stored' } });
+});
+
+test('names each value that --keep-values keeps', async () => {
+  await cluster.write('auth/userpass/users/keeper', { password: 'stored-password' });
+  expect(await cluster.lockstep('apply --keep-values', declareUser('keeper', { password: 'declared' }))).toEqual({
+    code: 0,
+    out: 'No compared field differs.\n',
+    err: expect.stringMatching(/keeps.*auth\/userpass\/users\/keeper: password/s),
+  });
+});
+
 test("only a token with sudo can test a guess against a user's own password", async () => {
   await cluster.write('auth/userpass/users/own', { password: 'own-password' });
   const body = { path: 'auth/userpass/users/own', data: { password: 'own-password' }, fields: ['password'] };

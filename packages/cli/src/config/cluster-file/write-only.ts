@@ -30,11 +30,11 @@ export interface WriteOnlyPlan {
 export interface UncomparedFields {
   readonly declared: DeclaredResource;
   readonly fields: readonly string[];
-  /** `unknown`: either the file or the cluster may have the newer value, so the user must choose. */
+  /** `unknown`: the file or the cluster may have the newer value. `kept`: the user has chosen the cluster's. */
   readonly reason: (typeof uncomparedReasons)[number];
 }
 
-const uncomparedReasons = ['unknown', 'unresolved', 'denied'] as const;
+const uncomparedReasons = ['unknown', 'kept', 'unresolved', 'denied'] as const;
 
 type FieldState = 'changed' | 'same' | 'stored' | UncomparedFields['reason'];
 /** The server's answer, which its `compare-value.ts` explains, or the reason why there is none. */
@@ -76,15 +76,11 @@ export async function planWriteOnlyFields(
   const sent = [...changed, ...repeated];
   const isUnsent = (name: string): boolean => !sent.includes(name);
 
-  const accepted = (declared.keepsValues === true ? select('stored', 'unknown') : select('stored')).filter(isUnsent);
+  const accepted = select('stored', 'kept').filter(isUnsent);
   const uncompared = uncomparedReasons
-    .map((reason) => ({
-      declared,
-      reason,
-      fields: select(reason).filter((name) => isUnsent(name) && !accepted.includes(name)),
-    }))
+    .map((reason) => ({ declared, reason, fields: select(reason).filter(isUnsent) }))
     .filter(({ fields }) => fields.length > 0);
-  const overwritten = select('unknown').filter((name) => repeated.includes(name));
+  const overwritten = select('unknown', 'kept').filter((name) => repeated.includes(name));
   const removed = isWritten && found.isReplacedWhole ? listUndeclaredValues(current, found) : [];
   return {
     declared,
@@ -122,8 +118,10 @@ function decideField(
   if (isUnmanaged(declared, name)) return comparison === 'unset' ? 'changed' : 'same';
   const isUnset = comparison === 'unset' || (current[`${name}_set`] === false && found.data[name] !== '');
   if (isUnset || declared.rewrites === true) return 'changed';
+  if (comparison !== 'unknown') return comparison;
   // An option such as `key_size` has had its effect, and is no value that the cluster could lack.
-  return comparison === 'unknown' && found.options.includes(name) ? 'stored' : comparison;
+  if (found.options.includes(name)) return 'stored';
+  return declared.keepsValues === true ? 'kept' : 'unknown';
 }
 
 function isUnmanaged({ generated, ignored }: DeclaredResource, name: string): boolean {

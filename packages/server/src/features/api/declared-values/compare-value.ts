@@ -7,8 +7,8 @@ import { matchesHash, unknownHash } from './value-hash.ts';
 
 /**
  * - `same`: this value was last declared. The cluster may have rotated it since.
- * - `stored`: no hash decides, but the object holds this value.
- * - `changed`: another value was last declared.
+ * - `stored`: no hash says so, but the object holds this value.
+ * - `changed`: another value was last declared, and the object does not hold this one, or cannot tell.
  * - `unset`: the object has no value.
  * - `unknown`: no hash decides, and the object holds another value, or cannot tell.
  */
@@ -32,9 +32,9 @@ export async function compareValue(
   const text = typeof declared.parsed === 'string' ? declared.parsed : JSON.stringify(declared.parsed);
   if (stored === '' && text !== '') return 'unset';
   const byHash = record === undefined ? 'unknown' : await compareWithHash(call, declared, record);
-  if (byHash !== 'unknown' || stored === undefined) return byHash;
+  if (byHash === 'same' || stored === undefined) return byHash;
   const isStored = typeof stored === 'string' ? Secret.fromText(stored).equals(Secret.fromText(text)) : await stored();
-  return isStored ? 'stored' : 'unknown';
+  return isStored ? 'stored' : byHash;
 }
 
 async function compareWithHash(
