@@ -52,6 +52,7 @@ test.for([
   await engine.writeStaticRole(user, { rotation_statements: statements });
   const before = await engine.readStaticLogin();
   const client = new pg.Client({ host: '127.0.0.1', port: server.port, database: 'postgres', ...before });
+  client.on('error', () => undefined);
   await client.connect();
   onTestFinished(() => client.end());
   await server.query(`ALTER ROLE ${user} ${restriction}`);

@@ -141,6 +141,8 @@ async function startReplica(primary: Instance, server: ServerProcess, port: numb
 
 async function logIn(account: pg.ClientConfig): Promise<void> {
   const client = new pg.Client({ host: '127.0.0.1', database: 'postgres', ...account });
+  // A revocation can end the connection at any time. A pending query still rejects.
+  client.on('error', () => undefined);
   await client.connect();
   await client.end();
 }

@@ -70,6 +70,8 @@ export class SecretsCluster {
   async query(fields: JsonObject, sql = 'SELECT 1'): Promise<void> {
     const account = { user: requireText(fields, 'username'), password: requireText(fields, 'password') };
     const client = new pg.Client({ host: '127.0.0.1', port: this.postgresql.port, database: 'postgres', ...account });
+    // A revocation can end the connection at any time. A pending query still rejects.
+    client.on('error', () => undefined);
     await client.connect();
     try {
       await client.query(sql);
