@@ -356,6 +356,7 @@ export const requestLayers: readonly string[] = [
 
   // The types of requests and responses.
   'progress.ts',
+  'prerequisites.ts',
   'admitted-request.ts',
   'node-route.ts',
   'resolution.ts',

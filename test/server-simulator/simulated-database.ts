@@ -13,7 +13,8 @@ export class SimulatedDatabase {
   readonly connection: Readonly<Record<'plugin_name' | 'connection_url' | 'password', string>>;
   readonly passwords = new Map([['admin', 'first-password']]);
   readonly expiriesMs = new Map<string, number>();
-  /** The number of accounts that have been created, extended or dropped. */
+  /** The number of calls that the cluster has begun. */
+  callCount = 0;
   /** The accounts whose deletion fails. */
   readonly undroppable = new Set<string>();
   /** Until this `performance.now()`, calls may fail before or after their effect. */
@@ -66,6 +67,7 @@ export class SimulatedDatabase {
   }
 
   async #call<T>(effect: () => T): Promise<T> {
+    this.callCount++;
     const transmit = async (): Promise<void> => {
       await sleep(loop.random.exponential(20));
       if (performance.now() < this.unreliableUntilMs && loop.random.chance(0.3))

@@ -113,7 +113,8 @@ export interface MachineLogin {
 export interface EngineConcurrencyMembers {
   /**
    * True if the engine's authenticated routes may run in a request worker. They must use only the replicated state, and
-   * not `call.keep` or anything else that one node holds in memory. Defaults to false.
+   * not `call.keep` or anything else that one node holds in memory. Their handlers also start before the request is
+   * audited and its state is confirmed, so they must not use the network. Defaults to false.
    */
   readonly isWorkerSafe?: boolean;
   /**

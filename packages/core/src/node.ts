@@ -14,9 +14,11 @@ export function startNode(options: NodeOptions): ConsensusNode {
   const node = new Driver(options);
   node.begin();
   return {
-    propose: (transaction, done, flags) => node.proposals.propose(transaction, done, flags?.allowedWhenDiskFull),
+    propose: (transaction, done, flags) => node.proposals.propose(transaction, done, flags),
     holdTransactions: () => node.proposals.hold(),
     readIndex: (done) => node.reads.readIndex(done),
+    peekRead: () => node.reads.peek(node.feed.applied),
+    isLeaderInTerm: (term) => node.core.role === 'leader' && node.core.term === term,
     stateSynced: (index) => node.compaction.synced(index),
     status: () => node.status(),
     problems: node.problems,

@@ -23,11 +23,14 @@ export interface Consensus {
    *
    * Writes are refused with `disk-full` when disk space runs low. Set `allowedWhenDiskFull` for deletions and
    * revocations, which are accepted until the free-space level is `exhausted`.
+   *
+   * With `onlyInTerm`, the transaction is appended only by this node as the leader of that term. It is never forwarded,
+   * and is otherwise refused with `no-leader`.
    */
   readonly propose: (
     transaction: Uint8Array,
     done: (outcome: ProposeOutcome) => void,
-    options?: { readonly allowedWhenDiskFull: boolean },
+    options?: ProposeOptions,
   ) => void;
   /**
    * Submits an unencrypted log entry for a cluster-level operation, such as initialization. Outcomes are the same as
@@ -41,6 +44,12 @@ export interface Consensus {
    * yet.
    */
   readonly readIndex: (done: (outcome: ReadOutcome) => void) => void;
+  /**
+   * Returns what `readIndex` would confirm, without asking a quorum. The result is undefined unless this node is the
+   * leader, has applied all that it has committed, and has recently heard from a quorum.
+   */
+  readonly peekRead: () => LeaderRead | undefined;
+  readonly isLeaderInTerm: (term: Term) => boolean;
   /** Stops delaying the forward step of this node's wall clock, up to `untilMs` (milliseconds since the Unix epoch). */
   readonly acceptClockStep: (untilMs: number) => void;
   /**
@@ -114,6 +123,11 @@ export interface AppLayerRequestToMember {
   readonly isTlsOnly?: boolean;
 }
 
+export interface ProposeOptions {
+  readonly allowedWhenDiskFull: boolean;
+  readonly onlyInTerm?: Term | undefined;
+}
+
 export type ProposeOutcome =
   | { readonly kind: 'appended'; readonly index: LogIndex; readonly term: Term; readonly ordinal: number }
   | { readonly kind: 'refused'; readonly reason: RequestRefusalReason }
@@ -122,6 +136,17 @@ export type ProposeOutcome =
 export type ReadOutcome =
   | { readonly kind: 'confirmed'; readonly index: LogIndex; readonly timeMs: number; readonly stepMs?: number }
   | { readonly kind: 'refused'; readonly reason: RequestRefusalReason };
+
+/** The time at which a leader has read its own state. See `Consensus.readIndex` for `timeMs` and `stepMs`. */
+export interface LeaderRead {
+  readonly timeMs: number;
+  readonly stepMs?: number;
+  /**
+   * The leader's term. The state included every acknowledged write if an entry that is appended later in this term
+   * commits, or a later `readIndex` is confirmed in it. Undefined if the leader is the only voter, and needs neither.
+   */
+  readonly unconfirmedTerm: Term | undefined;
+}
 
 /**
  * A request to change the membership. A change with several steps uses joint consensus. A learner must catch up before

@@ -139,6 +139,8 @@ function injectFaults(runtime: Runtime, faults: Faults): Runtime {
   });
   return override(runtime, {
     ...failAt('confirm-read', 'confirmRead'),
+    // The only voter would otherwise need no confirmation.
+    ...(faults['confirm-read'] !== undefined && { peekRead: () => undefined }),
     ...failAt('proposal', 'record'),
     audit: override(runtime.audit, { begin }),
     features: override(runtime.features, failAt('wrapping', 'wrap')),

@@ -7,6 +7,8 @@ import { currentProcess, delay } from './virtual-time.ts';
 const descriptors = new Set<number>();
 /** The paths of the files whose writes fail. */
 export const fullFiles: Set<string> = new Set();
+/** By path, a function that delays or fails the file's next write. */
+export const beforeNextWrite: Map<string, () => Promise<void>> = new Map();
 
 /** Returns a function that calls `work` after the delay of a disk access. */
 export function withDiskDelay<Args extends unknown[], R>(work: (...args: Args) => R): (...args: Args) => Promise<R> {
@@ -20,6 +22,7 @@ export function closeFiles(): void {
   for (const fd of descriptors) fs.closeSync(fd);
   descriptors.clear();
   fullFiles.clear();
+  beforeNextWrite.clear();
 }
 
 export function installFiles(): void {
@@ -45,15 +48,20 @@ function openFile(path: string, flags: fs.OpenMode = 'r', mode?: fs.Mode): objec
   const fd = fs.openSync(path, typeof flags === 'number' ? flags & ~fs.constants.O_SYNC : flags, mode);
   descriptors.add(fd);
   const close = withDiskDelay(() => descriptors.delete(fd) && fs.closeSync(fd));
+  const write = withDiskDelay((...args: [Buffer]) => {
+    if (fullFiles.has(path)) throw new Error('ENOSPC: no space left on device');
+    return { bytesWritten: fs.writeSync(fd, ...args) };
+  });
   return {
     fd,
     sync: waitForSync,
     datasync: waitForSync,
     read: withDiskDelay((buffer: Buffer, ...rest: []) => ({ buffer, bytesRead: fs.readSync(fd, buffer, ...rest) })),
-    write: withDiskDelay((...args: [Buffer]) => {
-      if (fullFiles.has(path)) throw new Error('ENOSPC: no space left on device');
-      return { bytesWritten: fs.writeSync(fd, ...args) };
-    }),
+    write: (...args: [Buffer]) => {
+      const before = beforeNextWrite.get(path);
+      beforeNextWrite.delete(path);
+      return before === undefined ? write(...args) : before().then(() => write(...args));
+    },
     writeFile: withDiskDelay((data: Buffer) => fs.writeFileSync(fd, data)),
     stat: withDiskDelay(() => fs.fstatSync(fd)),
     chmod: withDiskDelay((bits: fs.Mode) => fs.fchmodSync(fd, bits)),

@@ -42,6 +42,8 @@ patchSources([
     from: 'cacheEvictionIntervalMs: number = 10 * 60_000',
     to: 'cacheEvictionIntervalMs = 15_000',
   },
+  // A replaced leader starts writes until it steps down, as it would if its clock had stood still.
+  { module: '/proposals/reads.ts', from: 'silentHeartbeatsMax = 2', to: 'silentHeartbeatsMax = 1_000' },
   // A database in memory has no files to verify.
   {
     module: '/log/scan-leveldb.ts',

@@ -6,7 +6,7 @@ import { queuedProposalsMax, transactionBytesMax } from '../limits.ts';
 import type { RaftLogTimestampSource } from '../clocks/log-time.ts';
 import type { LeaderRefusalReason, LeaderResponse } from '../peers/leader-messages.ts';
 import type { PeerMessage, RequestRefusalReason } from '../peers/peers.ts';
-import type { ProposeOutcome, StateMachine } from '../port.ts';
+import type { ProposeOptions, ProposeOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { ProposeResult } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
@@ -30,7 +30,12 @@ type PeerOutcome = Extract<PeerMessage, { kind: 'proposed' }>['outcome'];
 
 /** A queued transaction from this node, or a batch that a peer forwarded. A batch is never split across log entries. */
 type QueuedProposal = { readonly bytes: number; readonly deadlineMs: number } & (
-  | { readonly from: 'here'; readonly transaction: Uint8Array; readonly done: Done }
+  | {
+      readonly from: 'here';
+      readonly transaction: Uint8Array;
+      readonly done: Done;
+      readonly onlyInTerm: Term | undefined;
+    }
   | { readonly from: 'peer'; readonly node: NodeId; readonly id: number; readonly transactions: readonly Uint8Array[] }
 );
 type LocalProposal = Extract<QueuedProposal, { from: 'here' }>;
@@ -92,14 +97,15 @@ export class ProposalQueue {
     return this.#waitingCount;
   }
 
-  /** Queues a transaction. `allowedWhenDiskFull` admits deletions and revocations while other writes are refused. */
-  propose(transaction: Uint8Array, done: Done, allowedWhenDiskFull: boolean = false): void {
-    if (!allowedWhenDiskFull && this.#options.disk.refusesWrites) return done(refused('disk-full'));
+  /** Queues a transaction. See `Consensus.propose`. */
+  propose(transaction: Uint8Array, done: Done, options?: ProposeOptions): void {
+    if (options?.allowedWhenDiskFull !== true && this.#options.disk.refusesWrites) return done(refused('disk-full'));
     if (transaction.length > transactionBytesMax) return done(refused('too-large'));
     if (this.#isClosed) return done(refused('no-leader'));
     if (!this.#hasRoom(1, transaction.length)) return done(refused('busy'));
     const deadlineMs = this.#options.clock.nowMs() + this.#options.timings.leaderWaitMs;
-    this.#push({ from: 'here', transaction, done, bytes: transaction.length, deadlineMs });
+    const onlyInTerm = options?.onlyInTerm;
+    this.#push({ from: 'here', transaction, done, onlyInTerm, bytes: transaction.length, deadlineMs });
     this.#options.wake();
   }
 
@@ -173,6 +179,8 @@ export class ProposalQueue {
   /** Appends queued transactions or forwards them to the leader. Called in every loop iteration. */
   drain(): void {
     if (this.#waiting.length === 0) return;
+    this.#refuseMisdirected();
+    if (this.#waiting.length === 0) return;
     const { core, disk, machine, leadership, id } = this.#options;
     if (leadership.isLeader()) {
       if (disk.isExhausted) return this.#refuseAll('disk-full');
@@ -182,7 +190,6 @@ export class ProposalQueue {
       if (leadership.isReady() && this.#holds === 0) this.#append();
       return;
     }
-    this.#refusePeers('no-leader');
     const { leader } = core;
     const hasRemoteLeader = leader !== 0 && leader !== id;
     if (hasRemoteLeader && leader !== this.#refusedBy) this.#forward(leader);
@@ -324,10 +331,17 @@ export class ProposalQueue {
     for (const waiting of this.#takeAll()) this.#refuse(waiting, reason);
   }
 
-  #refusePeers(reason: RequestRefusalReason): void {
-    if (!this.#waiting.some((waiting) => waiting.from === 'peer')) return;
+  /** Refuses the proposals that this node may neither append nor forward. */
+  #refuseMisdirected(): void {
+    const { core, leadership } = this.#options;
+    const isLeader = leadership.isLeader();
+    const isMisdirected = (waiting: QueuedProposal): boolean => {
+      if (waiting.from === 'peer') return !isLeader;
+      return waiting.onlyInTerm !== undefined && (!isLeader || waiting.onlyInTerm !== core.term);
+    };
+    if (!this.#waiting.some(isMisdirected)) return;
     for (const waiting of this.#takeAll()) {
-      if (waiting.from === 'peer') this.#refuse(waiting, reason);
+      if (isMisdirected(waiting)) this.#refuse(waiting, 'no-leader');
       else this.#push(waiting);
     }
   }

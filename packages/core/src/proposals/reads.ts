@@ -2,7 +2,7 @@ import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
 import type { LeaderReadiness } from '../driver/leadership.ts';
 import type { RaftLogTimestampSource } from '../clocks/log-time.ts';
 import type { PeerMessage, RequestRefusalReason } from '../peers/peers.ts';
-import type { ReadOutcome, StateMachine } from '../port.ts';
+import type { LeaderRead, ReadOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Message, ReadIndexResult } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
@@ -13,6 +13,11 @@ const readsWaitingMax = 65_536;
 const readIndexRoundsInFlightMax = 4;
 /** Maximum number of followers' read requests that a new leader queues until it commits its first entry. */
 const queuedFollowerReadsMax = 1024;
+/**
+ * Heartbeat intervals without a quorum's replies after which `peek` returns nothing. Safety does not depend on it. It
+ * lets an isolated leader refuse writes, instead of appending entries whose outcome it cannot learn.
+ */
+const silentHeartbeatsMax = 2;
 
 type PeerOutcome = Extract<PeerMessage, { kind: 'read-index-reply' }>['outcome'];
 
@@ -67,6 +72,8 @@ export class ReadIndexQueue {
    * come from an earlier connection, which an attacker with the leader's TLS key may have made.
    */
   readonly #leaderTerms = new Map<NodeId, Term>();
+  /** When each connected follower last replied to this node's heartbeat or append. */
+  readonly #repliedMs = new Map<NodeId, number>();
   /** Whether the leader has dropped reads, for example during a leadership transfer. Reset on each tick. */
   #isDeclined = false;
   #isClosed = false;
@@ -85,6 +92,16 @@ export class ReadIndexQueue {
     if (this.#waiting.length + this.#readsInFlight >= readsWaitingMax) return done(refused('busy'));
     this.#waiting.push({ done, deadlineMs: this.#options.clock.nowMs() + this.#options.timings.readDeadlineMs });
     this.#options.wake();
+  }
+
+  /** See `Consensus.peekRead`. */
+  peek(applied: LogIndex): LeaderRead | undefined {
+    const { core, leadership, time, clock, timings } = this.#options;
+    if (this.#isClosed || !leadership.isReady() || applied < core.commit) return undefined;
+    if (core.findReadIndex(() => false) !== undefined) return { ...time.read(), unconfirmedTerm: undefined };
+    const oldestMs = clock.nowMs() - silentHeartbeatsMax * timings.heartbeatTicks * timings.tickMs;
+    const hasReplied = (peer: NodeId): boolean => (this.#repliedMs.get(peer) ?? -Infinity) >= oldestMs;
+    return core.findReadIndex(hasReplied) === undefined ? undefined : { ...time.read(), unconfirmedTerm: core.term };
   }
 
   /** Handles a follower's ReadIndex request. Unless it has this node's term, a round of heartbeats confirms it. */
@@ -138,10 +155,12 @@ export class ReadIndexQueue {
   /** Records an incoming Raft message. */
   recordReceived(from: NodeId, { type, term }: Message): void {
     if (type === 'heartbeat' || type === 'append') this.#leaderTerms.set(from, term);
+    if (type === 'heartbeat-reply' || type === 'append-reply') this.#repliedMs.set(from, this.#options.clock.nowMs());
   }
 
   disconnected(node: NodeId): void {
     this.#leaderTerms.delete(node);
+    this.#repliedMs.delete(node);
     for (const [id, round] of this.#rounds) {
       if (round.with === 'leader' && round.leader === node) this.#requeue(id);
     }

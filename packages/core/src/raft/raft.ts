@@ -165,10 +165,18 @@ export class Raft {
    * @param term - The follower's term when it sent the request.
    */
   confirmFollowerRead(follower: NodeId, term: Term): LogIndex | undefined {
+    if (term !== this.#core.term) return undefined;
+    return this.findReadIndex((node) => node === follower);
+  }
+
+  /**
+   * Returns the index of a read that this leader and the given peers have confirmed. Returns undefined unless they are
+   * a quorum, and this node is a leader that serves reads.
+   */
+  findReadIndex(hasConfirmed: (peer: NodeId) => boolean): LogIndex | undefined {
     const core = this.#core;
-    if (term !== core.term) return undefined;
     if (core.role !== 'leader' || core.transferee !== noNodeId || !hasCommittedInTerm(core)) return undefined;
-    const isQuorum = tallyVotes(core.voters, (node) => node === core.id || node === follower) === 'won';
+    const isQuorum = tallyVotes(core.voters, (node) => node === core.id || hasConfirmed(node)) === 'won';
     return isQuorum ? core.log.commit : undefined;
   }
 

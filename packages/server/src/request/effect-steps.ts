@@ -47,7 +47,7 @@ export async function runEffectSteps(
     if (performance.now() > context.deadline)
       throw new LockstepError('deadline-exceeded', 'the request timed out; anything it created is being revoked');
     const { effect } = decision;
-    decision = await runtime.trackReadsAsync(context.reads, () => effect(context.call), context.progress);
+    decision = await runtime.trackReadsAsync(context.reads, () => effect(context.call), context);
     const facts = [
       ...(decision.facts ?? []).map((fact) => ({ mount, factVersion, fact })),
       ...buildEventFacts(context.call.mount, decision.events, factVersion),

@@ -1,13 +1,15 @@
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import type { ApiRequest, ApiResponse } from './api-request.ts';
 import { InFlightRequest, type RequestMeasurements } from './in-flight-request.ts';
+import { LeadershipEndedError } from './prerequisites.ts';
+import { isSelfContained } from './routing/self-contained.ts';
 import type { Runtime } from './runtime/runtime.ts';
-import { resolve } from './steps/1-resolve.ts';
+import { resolve, resolveAsLeader } from './steps/1-resolve.ts';
 import { limitAndForward } from './steps/2-limit.ts';
 import { admit } from './steps/3-admit.ts';
 import { commit } from './steps/4-commit.ts';
 import { respond } from './steps/5-respond.ts';
-import { respondWithError } from './steps/respond-with-error.ts';
+import { confirmError, respondWithError } from './steps/respond-with-error.ts';
 
 /**
  * Handles a request that needs the replicated state. This function is the security boundary of every engine's route.
@@ -26,20 +28,20 @@ export async function handleRequest(
   trace?: RequestTrace,
   measured: RequestMeasurements = {},
 ): Promise<ApiResponse> {
-  const inFlight = new InFlightRequest(received, runtime.conflicts, trace, measured);
-  try {
-    for (let attemptNumber = 1; ; attemptNumber++) {
-      const isFirstAttempt = attemptNumber === 1;
+  const inFlight = new InFlightRequest(received, runtime, trace, measured);
+  const { prerequisites } = inFlight;
+  for (;;) {
+    try {
       const startMs = performance.now();
 
       // 1. Resolve: wait until this node has every acknowledged write, and find the namespace and the route.
       // Refuses with `sealed` or `no-leader`, or with `not-found` for an unknown namespace.
-      const now = await runtime.confirmRead(inFlight.deadline);
-      const resolved = resolve(runtime, inFlight, now);
+      const resolved =
+        resolveAsLeader(runtime, inFlight) ?? resolve(runtime, inFlight, await runtime.confirmRead(inFlight.deadline));
 
       // 2. Limit: charge the rate limit quotas. Refuses with `rate-limited`.
       // A request that the source Vault of a migration or the main thread must serve ends here.
-      if (isFirstAttempt) {
+      if (inFlight.isFirstAttempt) {
         const servedElsewhere = await limitAndForward(runtime, resolved);
         if (servedElsewhere !== undefined) return servedElsewhere;
       }
@@ -49,8 +51,13 @@ export async function handleRequest(
       const admission = admit(runtime, resolved);
       const admitted = admission instanceof Promise ? await admission : admission;
       inFlight.noteAdmitted(admitted);
-      // No handler runs before the request's audit line is written. Refuses with `unavailable` if that fails.
-      if (isFirstAttempt) await resolved.audited.writeRequest();
+      // Only a self-contained handler runs before the request's audit line is written. Its turn precedes that write, so
+      // both lines of a quick request share it. Refuses with `unavailable` if the write fails.
+      // An admission that has waited may have found another route.
+      const startsEarly = admission === admitted && isSelfContained(runtime, resolved.request, resolved.resolution);
+      if (startsEarly) runtime.scheduler.scheduleTurn();
+      if (prerequisites.requestLine === undefined) prerequisites.noteRequestLine(resolved.audited.writeRequest());
+      if (!startsEarly) await prerequisites.wait();
       trace?.endStep('audit');
 
       // 4. Commit: run the handler, commit its decision to the log, and run its effects on other systems.
@@ -58,14 +65,20 @@ export async function handleRequest(
       // If a key that the request read has changed, the decision is dropped, and the next attempt starts at step 1.
       const attempt = { ...resolved, admitted };
       const outcome = await commit(runtime, attempt);
-      if (outcome.kind === 'retry') continue;
+      if (outcome.kind === 'retry') {
+        inFlight.noteConflict();
+        continue;
+      }
 
       // 5. Respond: wrap the reply if the client asked for that, and write the response's audit line.
       // A failure withholds the reply, and a write's outcome is then unknown. The exception is a new lease: the node
       // starts to revoke it and refuses the request, unless the node is sealed and so cannot revoke it.
       return await respond(runtime, attempt, outcome, startMs);
+    } catch (thrown) {
+      const error = await confirmError(inFlight, thrown);
+      const mayBeStale = error instanceof LeadershipEndedError && prerequisites.unconfirmedTerm !== undefined;
+      if (!mayBeStale) return await respondWithError(runtime, inFlight, error);
+      inFlight.noteLeadershipEnded();
     }
-  } catch (error) {
-    return await respondWithError(runtime, inFlight, error);
   }
 }

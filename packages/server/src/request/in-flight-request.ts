@@ -7,6 +7,7 @@ import type { ApiRequest } from './api-request.ts';
 import type { RequestAuditWriter } from './audit/request-auditor.ts';
 import type { ConflictQueues } from './conflicts/conflict-queues.ts';
 import { ConflictRetrier } from './conflicts/conflict-retrier.ts';
+import { type LeadershipConfirmer, Prerequisites } from './prerequisites.ts';
 import { WriteProgress } from './progress.ts';
 import type { Resolution } from './resolution.ts';
 import type { ScopedRequest } from './scope.ts';
@@ -20,6 +21,7 @@ export class InFlightRequest {
   /** Milliseconds on the `performance.now()` clock. */
   readonly deadline: number;
   readonly progress: WriteProgress = new WriteProgress();
+  readonly prerequisites: Prerequisites;
   readonly retrier: ConflictRetrier;
   readonly trace: RequestTrace | undefined;
   readonly measured: RequestMeasurements;
@@ -29,18 +31,25 @@ export class InFlightRequest {
   #admitted: AdmittedRequest | undefined;
   #isAttemptAdmitted = false;
   #login: LoginRoleAndUser = {};
+  #isFirstAttempt = true;
 
   constructor(
     received: ApiRequest,
-    conflicts: ConflictQueues,
+    runtime: LeadershipConfirmer & { readonly conflicts: ConflictQueues },
     trace: RequestTrace | undefined,
     measured: RequestMeasurements,
   ) {
     this.received = received;
     this.deadline = getRequestDeadline(received, performance.now());
-    this.retrier = new ConflictRetrier(conflicts);
+    this.prerequisites = new Prerequisites(runtime, this.deadline);
+    this.retrier = new ConflictRetrier(runtime.conflicts);
     this.trace = trace;
     this.measured = measured;
+  }
+
+  /** True until an attempt has conflicted. An attempt on a state that may have been stale does not count. */
+  get isFirstAttempt(): boolean {
+    return this.#isFirstAttempt;
   }
 
   /** The latest result of step 1. */
@@ -63,6 +72,16 @@ export class InFlightRequest {
     return this.#login;
   }
 
+  noteConflict(): void {
+    this.#isFirstAttempt = false;
+  }
+
+  /** Forgets what the first attempt has read from a state that may have been stale. */
+  noteLeadershipEnded(): void {
+    this.firstIdempotencyVersion = undefined;
+    this.prerequisites.noteConfirmed();
+  }
+
   noteResolved(resolved: ResolvedRequest): void {
     this.#resolved = resolved;
     this.#isAttemptAdmitted = false;
@@ -78,6 +97,13 @@ export class InFlightRequest {
   readonly noteLogin = (noted: LoginRoleAndUser): void => {
     this.#login = { ...this.#login, ...noted };
   };
+}
+
+/** The parts of a request that the code which its handler calls must update or wait for. */
+export interface RequestProgress {
+  readonly progress?: WriteProgress | undefined;
+  /** Absent if they are met. */
+  readonly prerequisites?: Prerequisites;
 }
 
 /** What the pipeline finds out about a request for the metrics. */

@@ -11,7 +11,7 @@ import type { Transaction, TransactionExpectation, FactApplyResult } from '../ap
 import type { RequestAuditor } from './audit/request-auditor.ts';
 import type { AclCache } from './caller-acl.ts';
 import type { ClientHeldValueEncryptor } from './client-held-value-encryptor.ts';
-import type { WriteProgress } from './progress.ts';
+import type { RequestProgress } from './in-flight-request.ts';
 import type { RecordOptions } from './replication/replicated-log.ts';
 import type { RuntimeFeatures } from './runtime-features.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
@@ -29,9 +29,9 @@ export interface StateReader {
   /**
    * Like `trackReads`, until `work` settles. A timer or connection that outlives `work` then reads without tracking.
    *
-   * @param progress - Advances to `partial` if `work` proposes a transaction.
+   * @param request - The request that runs `work`. Its progress advances to `partial` if `work` proposes a transaction.
    */
-  readonly trackReadsAsync: <T>(reads: ReadSet, work: () => T | Promise<T>, progress?: WriteProgress) => Promise<T>;
+  readonly trackReadsAsync: <T>(reads: ReadSet, work: () => T | Promise<T>, request?: RequestProgress) => Promise<T>;
   /** Returns true if all of the preconditions hold in the current local state. */
   readonly areExpectationsMet: (expects: readonly TransactionExpectation[], now: TimeMs) => boolean;
   /** Returns true if engines may change external systems. See `apply/external-calls.ts`. */
@@ -62,6 +62,11 @@ export interface LogWriter extends StateReader {
    * @returns The current cluster time, as reported by the leader.
    */
   readonly confirmRead: (deadline: number) => Promise<TimeMs>;
+  /**
+   * Waits for the `Prerequisites` of the request whose handler is running, if any. Code that a self-contained handler
+   * can reach must call this before it calls another system or records a transaction.
+   */
+  readonly waitForPrerequisites: () => Promise<void>;
   /**
    * Binds every write of `work` and of its callees to the current restore index, until `work` settles. After another
    * restore, these writes fail with `unavailable`.

@@ -27,6 +27,8 @@ export async function renewLoginToken(
       'failed-precondition',
       'the auth method that issued this token was disabled or does not support renewal',
     );
+  // The auth method may call another system, and `leaveGroups` records a transaction.
+  await runtime.waitForPrerequisites();
   const decision = await mount.engine.renew(runtime.createNestedCall(call, mount.view), {
     payload: token.loginPayload,
     issuedMs: TimeMs(token.createdMs),

@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { NodeId } from '@lockstep/contract/ids';
+import type { NodeId, Term } from '@lockstep/contract/ids';
 import type { RequestRefusalReason } from '@lockstep/core/peers/peers';
-import type { Consensus, NodeStatus, ProposeOutcome } from '@lockstep/core/port';
+import type { Consensus, LeaderRead, NodeStatus, ProposeOptions, ProposeOutcome } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
 import { isStandbyMember } from '@lockstep/core/regions/regions';
 import type { PendingWrites, WriteOutcome } from '../../apply/pending-writes.ts';
@@ -19,8 +19,7 @@ export interface ReadTime {
   readonly stepMs: number;
 }
 
-export interface RecordOptions {
-  readonly allowedWhenDiskFull: boolean;
+export interface RecordOptions extends ProposeOptions {
   /**
    * Proposes the transaction at once, without a dry run. The caller must bound its work. See docs/design/apply-cost.md.
    */
@@ -40,6 +39,11 @@ export interface ReplicatedLog {
   readonly listMembers: () => readonly Member[];
   readonly listVoterIds: () => readonly NodeId[];
   readonly confirmRead: (deadline: number) => Promise<ReadTime>;
+  /** Absent in a request worker, whose state may be behind the main thread's. */
+  readonly leader?: {
+    readonly peekRead: () => LeaderRead | undefined;
+    readonly isLeaderInTerm: (term: Term) => boolean;
+  };
   readonly record: (transaction: Uint8Array, deadline: number, requestOptions: RecordOptions) => Promise<WriteOutcome>;
   readonly waitForStandby: (timeoutMs: number) => Promise<readonly string[]>;
 }
@@ -57,6 +61,7 @@ export function createReplicatedLog(
     waitForStandby: (timeoutMs) => standby.wait(timeoutMs),
     listMembers: () => consensus.status().members,
     listVoterIds: () => consensus.status().membership.voters,
+    leader: consensus,
     confirmRead: (deadline) =>
       pendingWrites.waits.until<ReadTime>(
         deadline,
@@ -95,7 +100,9 @@ function createRecorder(
           resolve(outcome);
         };
         const onProposed = (outcome: ProposeOutcome): void => {
-          if (outcome.kind === 'refused') {
+          if (outcome.kind === 'refused' && outcome.reason === 'no-leader' && options.onlyInTerm !== undefined)
+            complete({ kind: 'not-appended', reason: 'this node no longer leads the term of the decision' });
+          else if (outcome.kind === 'refused') {
             release?.();
             reject(toConsensusError(outcome.reason, consensus));
           } else if (outcome.kind === 'unknown')

@@ -30,7 +30,10 @@ import { isCertificateRevoked } from '../sources/revoked-certificates.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(
-  runtime: StandbyWaiter & ConsumerSource & TokenVerifier & Pick<EngineRunner, 'createInternalCall' | 'features'>,
+  runtime: StandbyWaiter &
+    ConsumerSource &
+    TokenVerifier &
+    Pick<EngineRunner, 'createInternalCall' | 'features' | 'waitForPrerequisites'>,
   { scope, mount: mountId, signal }: { readonly scope: Scope; readonly mount: MountId; readonly signal: AbortSignal },
   log: Pick<ReplicatedLog, 'listMembers' | 'listVoterIds'>,
   now: TimeMs,
@@ -98,7 +101,7 @@ export function createClusterView(
 }
 
 function getExternalKey(
-  runtime: Pick<EngineRunner, 'state' | 'features'>,
+  runtime: Pick<EngineRunner, 'state' | 'features' | 'waitForPrerequisites'>,
   { scope, mount, signal }: { readonly scope: Scope; readonly mount: MountId; readonly signal: AbortSignal },
   reference: string,
 ): ExternalKey {
@@ -106,6 +109,7 @@ function getExternalKey(
   return {
     publicKey,
     sign: async (message, { hash, isPss }) => {
+      await runtime.waitForPrerequisites();
       const request = { namespace: scope.id, mount, reference, publicKey, message, scheme: { hash, isPss } };
       return Buffer.from(await runtime.features.signWithExternalKey(request, signal));
     },

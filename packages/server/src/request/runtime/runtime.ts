@@ -6,7 +6,7 @@ import type { Call, Caller, Engine, MountView } from '@lockstep/contract/engine'
 import type { RequestNetworkOrigin } from '@lockstep/contract/network-origin';
 import { assert, type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { NodeEnvironment } from '@lockstep/contract/node-environment';
-import { type MountId, TimeMs } from '@lockstep/contract/ids';
+import { type MountId, type Term, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ReadSet } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -47,7 +47,7 @@ import { ConflictQueues } from '../conflicts/conflict-queues.ts';
 import { createClusterView } from './cluster-view.ts';
 import { createDelegationClient } from './delegation-client.ts';
 import type { Authorizer, EngineRunner } from '../runtime-interfaces.ts';
-import type { WriteProgress } from '../progress.ts';
+import type { RequestProgress } from '../in-flight-request.ts';
 import type { RuntimeFeatures } from '../runtime-features.ts';
 import type { LoginFailureLog } from '../audit/login-failures.ts';
 import { ServiceDenialLog } from '../services/service-denials.ts';
@@ -105,7 +105,7 @@ interface IdleEvictingCache {
 /** Where the reads and the proposals of the running code are recorded. */
 interface Tracking {
   reads: ReadSet | undefined;
-  progress?: WriteProgress | undefined;
+  request?: RequestProgress | undefined;
 }
 
 /**
@@ -196,13 +196,13 @@ export class Runtime implements Authorizer, EngineRunner {
     return this.#tracking.run({ reads }, work);
   }
 
-  async trackReadsAsync<T>(reads: ReadSet, work: () => T | Promise<T>, progress?: WriteProgress): Promise<T> {
-    const tracking: Tracking = { reads, progress };
+  async trackReadsAsync<T>(reads: ReadSet, work: () => T | Promise<T>, request?: RequestProgress): Promise<T> {
+    const tracking: Tracking = { reads, request };
     try {
       return await this.#tracking.run(tracking, work);
     } finally {
       tracking.reads = undefined;
-      tracking.progress = undefined;
+      tracking.request = undefined;
     }
   }
 
@@ -273,6 +273,27 @@ export class Runtime implements Authorizer, EngineRunner {
 
   async confirmRead(deadline: number): Promise<TimeMs> {
     const read = await this.withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
+    return this.#toClusterTime(read);
+  }
+
+  /** Returns the cluster time at once if this node can read its state as the leader. See `Consensus.peekRead`. */
+  peekRead(): { readonly now: TimeMs; readonly unconfirmedTerm: Term | undefined } | undefined {
+    const read = this.#options.replicatedLog.leader?.peekRead();
+    if (read === undefined) return undefined;
+    const now = this.#toClusterTime({ timeMs: read.timeMs, stepMs: read.stepMs ?? 0 });
+    return { now, unconfirmedTerm: read.unconfirmedTerm };
+  }
+
+  isLeaderInTerm(term: Term): boolean {
+    return this.#options.replicatedLog.leader?.isLeaderInTerm(term) === true;
+  }
+
+  async waitForPrerequisites(): Promise<void> {
+    await this.#tracking.getStore()?.request?.prerequisites?.wait();
+  }
+
+  /** Notes the time of a read, and evicts idle cache entries if that is due. */
+  #toClusterTime(read: ReadTime): TimeMs {
     this.#logTimeBaseMs = read.timeMs - performance.now();
     if (read.timeMs >= this.#nextEvictionMs) {
       this.#nextEvictionMs = read.timeMs + cacheEvictionIntervalMs;
@@ -308,7 +329,7 @@ export class Runtime implements Authorizer, EngineRunner {
     const bound = this.#round.getStore()?.restoredIndex;
     if (bound !== undefined && bound !== this.restoredIndex) return Promise.reject(createRestoredError());
     // A handler or an effect may propose transactions of its own, before its request is complete.
-    this.#tracking.getStore()?.progress?.advance('partial');
+    this.#tracking.getStore()?.request?.progress?.advance('partial');
     return this.withoutTracking(() => this.#options.replicatedLog.record(transaction, deadline, requestOptions));
   }
 
@@ -440,11 +461,13 @@ export class Runtime implements Authorizer, EngineRunner {
    * Runs a slow task and cancels it at the request's deadline. `signal` alone is not enough, because it aborts only
    * when the client disconnects.
    */
-  #runSlow<R>(work: OffloadTask, client: string, signal: AbortSignal, deadline: number): Promise<R> {
+  async #runSlow<R>(work: OffloadTask, client: string, signal: AbortSignal, deadline: number): Promise<R> {
+    // A task that has started cannot be stopped, so only a request that can still succeed may start one.
+    await this.waitForPrerequisites();
     const { offload, replicatedLog } = this.#options;
     const timeout = new AbortController();
     const canceled = AbortSignal.any([signal, timeout.signal]);
-    return replicatedLog.waits.until<R>(
+    return await replicatedLog.waits.until<R>(
       deadline,
       (resolve, reject) => void offload.runSlow<R>(work, client, canceled).then(resolve, reject),
       (_, reject) => {

@@ -1,7 +1,11 @@
+import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
+import { isReadOperation } from '@lockstep/contract/operation';
 import type { InFlightRequest, ResolvedRequest } from '../in-flight-request.ts';
 import { resolveRequest, resolveRoute } from '../routing/resolve-request.ts';
 import { createRoleQuotaCharger } from '../quotas/charge-quota.ts';
+import { LeadershipEndedError } from '../prerequisites.ts';
+import { isSelfContained } from '../routing/self-contained.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 
 /**
@@ -19,8 +23,41 @@ export function resolve(runtime: Runtime, inFlight: InFlightRequest, now: TimeMs
     previous === undefined
       ? resolveFirstAttempt(runtime, inFlight, now)
       : { ...previous, now, resolution: resolveRoute(runtime, previous.request) };
+  if (previous !== undefined && inFlight.isFirstAttempt) requireSameNamespace(runtime, previous, now);
   inFlight.noteResolved(resolved);
   return resolved;
+}
+
+/**
+ * Runs step 1 without waiting for `confirmRead`, if the request may. The only voter needs no confirmation. Any other
+ * leader starts a self-contained write at once, because the commit of its transaction confirms the state.
+ *
+ * @returns Undefined if the request must take the usual way. This function then has no effect.
+ */
+export function resolveAsLeader(runtime: Runtime, inFlight: InFlightRequest): ResolvedRequest | undefined {
+  const read = inFlight.resolved === undefined ? runtime.peekRead() : undefined;
+  if (read === undefined) return undefined;
+  if (read.unconfirmedTerm === undefined) return resolve(runtime, inFlight, read.now);
+  if (isReadOperation(inFlight.received.operation)) return undefined;
+
+  let resolved: ResolvedRequest;
+  try {
+    resolved = resolveFirstAttempt(runtime, inFlight, read.now);
+  } catch (error) {
+    if (error instanceof LockstepError) return undefined;
+    throw error;
+  }
+  if (!isSelfContained(runtime, resolved.request, resolved.resolution)) return undefined;
+  inFlight.trace?.endStep('confirm-read');
+  inFlight.prerequisites.noteUnconfirmed(read.unconfirmedTerm);
+  inFlight.noteResolved(resolved);
+  return resolved;
+}
+
+/** Refuses a request whose namespace a former leader has chosen wrongly. Its audit lines already name that one. */
+function requireSameNamespace(runtime: Runtime, { request, inFlight }: ResolvedRequest, now: TimeMs): void {
+  const current = resolveRequest(runtime, inFlight.received, now).request;
+  if (current.scope.id !== request.scope.id || current.path !== request.path) throw new LeadershipEndedError();
 }
 
 function resolveFirstAttempt(runtime: Runtime, inFlight: InFlightRequest, now: TimeMs): ResolvedRequest {

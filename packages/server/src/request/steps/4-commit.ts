@@ -13,7 +13,7 @@ import { requireWrappable } from '../credentials/wrapping-token.ts';
  */
 export async function commit(runtime: Runtime, attempt: Attempt): Promise<Outcome> {
   const { request, admitted, deadline } = attempt;
-  const { progress, retrier } = attempt.inFlight;
+  const { progress, retrier, prerequisites } = attempt.inFlight;
   // These checks precede the handler, so that a request that fails them changes nothing.
   requireWrappable(runtime, request, admitted);
   requireSpendableUse(request.path, admitted.token);
@@ -22,6 +22,9 @@ export async function commit(runtime: Runtime, attempt: Attempt): Promise<Outcom
     admitted.mount.pluginName === undefined
       ? await decideAndCommit(runtime, attempt)
       : await runtime.features.plugins.serve(attempt, (login) => decideAndCommit(runtime, login));
+
+  // Only a commit has confirmed the state. A replayed reply or a conflict has not.
+  if (prerequisites.unconfirmedTerm !== undefined) await prerequisites.confirmState();
 
   if (outcome.kind === 'completed') {
     retrier.endTurn();

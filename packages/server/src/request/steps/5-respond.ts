@@ -42,11 +42,12 @@ export async function respond(
       reply = await warnUnlessReplicated(runtime, reply, deadline, request.releaseSlot);
 
     // Write the request's own response line. If that fails, the client receives `internal`.
-    await audited.writeResponse(
+    const responseLine = audited.writeResponse(
       reply,
       describeLogin(runtime, attempt, unwrapped),
       provesCredential(admitted, unwrapped),
     );
+    await attempt.inFlight.prerequisites.waitForLines(responseLine);
 
     // The credentials of a slow request may have been revoked since the commit. The client must not receive them.
     // This check comes last because the audit can be slow. If it fails, a second response line records the error.

@@ -1,3 +1,4 @@
+import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { ApiResponse } from '../api-request.ts';
 import type { InFlightRequest, ResolvedRequest } from '../in-flight-request.ts';
 import { recordFailedRequestUse } from '../inventory/request-use.ts';
@@ -6,6 +7,24 @@ import { consumeTokenUseOnFailure, type FailedTokenUse } from '../credentials/to
 import { recordFailure } from '../record-failure.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { rootScope } from '../scope.ts';
+
+/** Errors that say nothing about the state, and after which a confirmation could only time out. */
+const stateIndependentCodes: ReadonlySet<ErrorCode> = new Set(['sealed', 'deadline-exceeded', 'outcome-unknown']);
+
+/**
+ * Waits for the prerequisites of a failed request, because an error is a response too.
+ *
+ * @returns The error, or the one of a prerequisite that has failed.
+ */
+export async function confirmError({ prerequisites }: InFlightRequest, error: unknown): Promise<unknown> {
+  try {
+    await prerequisites.requestLine;
+    if (!(error instanceof LockstepError && stateIndependentCodes.has(error.code))) await prerequisites.confirmState();
+    return error;
+  } catch (failure) {
+    return failure;
+  }
+}
 
 /** Handles the error of any step: chooses the error for the client, counts it, and writes its audit line. */
 export async function respondWithError(

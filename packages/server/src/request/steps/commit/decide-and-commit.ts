@@ -106,10 +106,11 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
 
   // 4. Record. One transaction holds all facts. A request that has none only checks its preconditions.
   const isEmpty = countFacts(decision, hostChanges) === 0;
-  const outcome =
-    isEmpty && !isGuessableLogin(admitted, decision)
-      ? completeWithoutWrite(runtime, admitted, decision, expects)
-      : toOutcome(await recordDecision(runtime, attempt, { decision, idempotency, hostChanges }), decision);
+  const needsLog = !isEmpty || isGuessableLogin(admitted, decision);
+  if (!needsLog && inFlight.prerequisites.unconfirmedTerm !== undefined) await inFlight.prerequisites.confirmState();
+  const outcome = needsLog
+    ? toOutcome(await recordDecision(runtime, attempt, { decision, idempotency, hostChanges }), decision)
+    : completeWithoutWrite(runtime, admitted, decision, expects);
   inFlight.trace?.endStep('record');
   if (outcome.kind === 'over-quota')
     return await refuseGrant(runtime, attempt, draft, { error: outcome.error, bookkeeping: grants.bookkeeping });
@@ -122,6 +123,7 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
 
   // 5. Run effects. They change other systems, so they start only after the lease that undoes them is recorded.
   if (decision.effect === undefined) return buildCompletion(draft, outcome.reply);
+  await inFlight.prerequisites.wait();
   return await runEffects(runtime, { ...attempt, decision, lease: grants.lease }).then(
     (reply) => buildCompletion(draft, reply),
     (error: unknown) => toEffectRetry(error, isEmpty),
@@ -222,16 +224,17 @@ function isGuessableLogin({ engine, call }: AdmittedRequest, { login }: EncodedD
  */
 async function runHandler(
   runtime: Runtime,
-  { request, admitted, inFlight: { noteLogin, progress } }: Attempt,
+  { request, admitted, inFlight }: Attempt,
   supersedes: IdempotentOutcome['results'] | undefined,
 ): Promise<EncodedDecision | { readonly conflict: TransactionExpectation }> {
   const { route, call, reads, fields } = admitted;
+  const { noteLogin, progress } = inFlight;
   const key = getTurnKey(admitted.scope, admitted.token?.id);
   const turns = { key, wait: (): Promise<void> => runtime.scheduler.waitForTurn(key) };
   const handle = (): ReturnType<typeof route.handle> =>
     route.handle({ ...call, noteLogin, supersedes }, fields as never);
   const decide = (): Promise<EncodedDecision> =>
-    runtime.trackReadsAsync(reads, () => withWorkBudget(handle, turns), progress);
+    runtime.trackReadsAsync(reads, () => withWorkBudget(handle, turns), inFlight);
   const kind = isUnauthenticated(admitted) ? 'unauthenticated' : 'authenticated';
   const signal = route.isPriority ? undefined : request.signal;
   try {
@@ -250,9 +253,10 @@ async function runHandler(
 /** Proposes a decision's transaction, unless its client has disconnected and would never receive the result. */
 async function recordDecision(
   runtime: LogWriter,
-  { request, admitted, deadline, inFlight: { retrier, progress } }: Attempt,
+  { request, admitted, deadline, inFlight: { retrier, progress, prerequisites } }: Attempt,
   input: Omit<TransactionInput, 'admitted'>,
 ): Promise<WriteOutcome> {
+  await prerequisites.requestLine;
   const { isPriority, allowedWhenDiskFull } = admitted.route;
   // The facts of a refusal, such as a failed login, must count in any case.
   if (request.signal.aborted && !isPriority && !input.hostChanges.isRefused) throw createClientDisconnectedError();
@@ -262,12 +266,16 @@ async function recordDecision(
   const transaction = buildTransaction({ ...input, admitted }, unreserved);
   // A revocation must not wait for a write of each token in its namespace.
   const tenant = `${isPriority ? 'priority/' : ''}${getTenantId(admitted.scope)}`;
+  const onlyInTerm = prerequisites.unconfirmedTerm;
   const options: RecordOptions =
     isGuess(admitted, input) || isCheapToApply(input.decision, transaction.length / (request.items?.length ?? 1))
-      ? { allowedWhenDiskFull, skipsProposalWindow: true }
-      : { allowedWhenDiskFull, shareKeys: [tenant, admitted.token?.id ?? ''] };
+      ? { allowedWhenDiskFull, onlyInTerm, skipsProposalWindow: true }
+      : { allowedWhenDiskFull, onlyInTerm, shareKeys: [tenant, admitted.token?.id ?? ''] };
   const recorded = await runtime.record(transaction, deadline, options);
-  if (recorded.kind === 'applied') progress.advance(getStageAfterCommit(input.decision));
+  if (recorded.kind !== 'applied') return recorded;
+  // If another leader had committed anything before the request arrived, this entry could not have committed.
+  prerequisites.noteConfirmed();
+  progress.advance(getStageAfterCommit(input.decision));
   return recorded;
 }
 
@@ -307,12 +315,13 @@ interface GrantRefusal {
  */
 async function refuseGrant(
   runtime: LogWriter,
-  { admitted, deadline }: Attempt,
+  { admitted, deadline, inFlight }: Attempt,
   draft: Draft,
   { error, bookkeeping }: GrantRefusal,
 ): Promise<Outcome> {
   const { decision } = draft;
   if (decision.login === undefined) throw error;
+  await inFlight.prerequisites.wait();
   const { restoredIndex, route, call } = admitted;
   // Clients repeat these logins by themselves, later or without the key, and need their credential for that.
   const isRepeated =

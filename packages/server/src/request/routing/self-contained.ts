@@ -1,0 +1,27 @@
+import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import type { ApiRequest } from '../api-request.ts';
+import type { Resolution } from '../resolution.ts';
+import type { StateReader } from '../runtime-interfaces.ts';
+
+/**
+ * Reports whether a request's handler may run before its `Prerequisites` are met. Such a handler uses neither the
+ * network nor anything that the node holds in memory, which is what `isWorkerSafe` declares. The calls with which it
+ * can still reach another system, such as a signature with an external key, wait for the prerequisites themselves.
+ */
+export function isSelfContained(
+  runtime: Pick<StateReader, 'state'>,
+  { wrapTtl, isProbe }: Pick<ApiRequest, 'wrapTtl' | 'isProbe'>,
+  resolution: Resolution,
+): boolean {
+  // Wrapping stores the reply in a transaction of its own.
+  if (resolution.kind !== 'route' || wrapTtl !== undefined || isProbe === true) return false;
+  const { engine } = resolution.mount;
+  const { needsMainThread, isPublic, path } = resolution.route;
+  if (needsMainThread) return false;
+  const isLocal = isPublic
+    ? path === 'login' && engine.workerSafeLogin?.mainThreadTasks.length === 0
+    : engine.isWorkerSafe === true;
+  // During a migration, any path or token may belong to the source Vault.
+  return isLocal && readSourceVaultConfig(runtime.state(clusterMounts.forwarding)) === undefined;
+}
