@@ -4,6 +4,7 @@ import { aimsBenchmark } from './aims.ts';
 import { allocationBenchmark } from './allocation/bench-allocation.ts';
 import { costBenchmark } from './cost/bench-cost.ts';
 import { fleetBenchmark } from './fleet/bench-fleet.ts';
+import { operationsBenchmark } from './operations/bench-operations.ts';
 import { relayBenchmark } from './relay.ts';
 import { scaleBenchmarks } from './scale/benches.ts';
 import { soakBenchmark } from './soak/bench-soak.ts';
@@ -22,6 +23,7 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
   allocation: allocationBenchmark,
   cost: costBenchmark,
   fleet: fleetBenchmark,
+  operations: operationsBenchmark,
   soak: soakBenchmark,
   relay: relayBenchmark,
   workers: {

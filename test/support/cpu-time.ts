@@ -11,7 +11,12 @@ export function readCpuSeconds(pid: number): number | undefined {
 /** Returns the CPU time of this process. On Linux, it includes that of the child processes that have exited. */
 export function readOwnCpuSeconds(): number {
   const { user, system } = process.cpuUsage();
-  return (user + system) / 1e6 + (readStatSeconds('/proc/self/stat', 'children') ?? 0);
+  return (user + system) / 1e6 + readChildrenCpuSeconds();
+}
+
+/** Returns the CPU time of this process's children that have exited, or 0 if it is unavailable. */
+export function readChildrenCpuSeconds(): number {
+  return readStatSeconds('/proc/self/stat', 'children') ?? 0;
 }
 
 /**

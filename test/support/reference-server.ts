@@ -30,6 +30,8 @@ export interface ReferenceServer {
   /** Base URL of the first node, which is the leader. */
   readonly address: string;
   readonly addresses: readonly string[];
+  /** Process ID of the first node. */
+  readonly pid: number;
   /** The listeners' self-signed certificate as PEM, and a file that contains it. */
   readonly ca: string;
   readonly caFile: string;
@@ -49,7 +51,7 @@ const devRootToken = 'old-root';
  * Turns off update checks, usage reports and the AWS metadata service.
  * Go uses the proxy for all but loopback addresses.
  */
-const environment = {
+export const offlineEnvironment: NodeJS.ProcessEnv = {
   PATH: process.env['PATH'],
   CHECKPOINT_DISABLE: '1',
   OPTOUT_LICENSE_REPORTING: 'true',
@@ -97,7 +99,8 @@ export async function startReferenceServer(options: ReferenceServerOptions = {})
     await waitFor(() => call('GET', raftNodes === undefined ? 'sys/mounts/secret' : 'sys/mounts'));
     if (options.audit && isVault)
       await call('POST', 'sys/audit/file', { type: 'file', options: { file_path: auditFile } });
-    return { version, address, addresses, ca: certificate, caFile, auditFile, rootToken, call, close };
+    const pid = children[0]?.pid ?? 0;
+    return { version, address, addresses, pid, ca: certificate, caFile, auditFile, rootToken, call, close };
   } catch (cause) {
     await close();
     throw new Error(`${program} did not become ready`, { cause });
@@ -110,7 +113,7 @@ export async function startOpenBaoIfInstalled(): Promise<ReferenceServer | undef
 }
 
 function readVersion(program: string): string | undefined {
-  const { status, stdout } = spawnSync(program, ['version'], { env: environment, encoding: 'utf8' });
+  const { status, stdout } = spawnSync(program, ['version'], { env: offlineEnvironment, encoding: 'utf8' });
   return status === 0 ? stdout.trim() : undefined;
 }
 
@@ -163,7 +166,7 @@ function spawnNode(program: string, { folder, config, args }: NodePlan) {
   const command = basename(program) === program ? program : resolve(program);
   const child = spawn(command, ['server', '-config=config.json', ...args], {
     cwd: folder,
-    env: { ...environment, HOME: folder },
+    env: { ...offlineEnvironment, HOME: folder },
     stdio: ['ignore', log, log],
   });
   closeSync(log);

@@ -7,9 +7,12 @@ import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
  * needs. `resident` also counts LevelDB's mapped files, which the kernel can evict.
  */
 export function readLargestNodeMemory(cluster: TestCluster): { readonly anonymous: number; readonly resident: number } {
-  const statuses = cluster.nodes.flatMap(({ process: { pid } }) =>
-    pid === undefined ? [] : [readFileSync(`/proc/${pid}/status`, 'utf8')],
-  );
+  return readLargestMemory(cluster.nodes.flatMap(({ process: { pid } }) => pid ?? []));
+}
+
+/** Like {@link readLargestNodeMemory}, for any processes. */
+export function readLargestMemory(pids: readonly number[]): { readonly anonymous: number; readonly resident: number } {
+  const statuses = pids.map((pid) => readFileSync(`/proc/${pid}/status`, 'utf8'));
   const largest = (field: RegExp): number =>
     Math.round(Math.max(...statuses.map((status) => Number(field.exec(status)?.[1]))) / 1024);
   return { anonymous: largest(/^RssAnon:\s+(\d+)/m), resident: largest(/^VmRSS:\s+(\d+)/m) };

@@ -172,7 +172,7 @@ export async function withBenchmarkScenarios<T>(
   }
 }
 
-async function startPostgresql(): Promise<DevPostgresql> {
+export async function startPostgresql(): Promise<DevPostgresql> {
   const postgresql = await startDevPostgresql(18_400);
   if ('missing' in postgresql) throw new Error(`cannot start PostgreSQL: ${postgresql.missing}`);
   return postgresql;

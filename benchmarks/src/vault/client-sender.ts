@@ -3,7 +3,7 @@ import type { LoadOutcome } from '../load.ts';
 import type { FailureCounts, RequestSender } from './sender.ts';
 import type { VaultRequest } from '@lockstep/test/support/targets/target';
 
-const operations = { GET: 'read', LIST: 'list', POST: 'write', DELETE: 'delete' } as const;
+const operations = { GET: 'read', LIST: 'list', POST: 'write', PATCH: 'patch', DELETE: 'delete' } as const;
 
 /** Sends requests through a TypeScript client. Workers share it, so that it combines their requests. */
 export class ClientSender implements RequestSender {

@@ -79,12 +79,15 @@ export class HttpSender implements RequestSender {
   }
 }
 
-function formatHttpRequest(address: string, { method, path, data, token, closesConnection }: VaultRequest): string {
+/** Returns a request as HTTP/1.1 text. */
+export function formatHttpRequest(address: string, request: VaultRequest): string {
+  const { method, path, data, token, closesConnection, headers = {} } = request;
+  const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
   const body = data === undefined ? '' : JSON.stringify(data);
   const host = address.slice(address.indexOf('//') + 2);
   const authorization = token === '' ? '' : `X-Vault-Token: ${token}\r\n`;
-  const length =
-    data === undefined ? '' : `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`;
+  const length = data === undefined ? '' : `Content-Type: ${type}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`;
   const connection = closesConnection === true ? 'Connection: close\r\n' : '';
-  return `${method} /v1/${path} HTTP/1.1\r\nHost: ${host}\r\n${authorization}${connection}${length}\r\n${body}`;
+  const others = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  return `${method} /v1/${path} HTTP/1.1\r\nHost: ${host}\r\n${authorization}${connection}${others.join('')}${length}\r\n${body}`;
 }

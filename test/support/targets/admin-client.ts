@@ -40,15 +40,31 @@ export class AdminClient {
     path: string,
     data?: JsonObject,
   ): Promise<{ readonly [field: string]: unknown }> {
+    const body = await this.requestBody(method, path, data);
+    const found = body['auth'] ?? body['data'] ?? body;
+    return isObject(found) ? found : {};
+  }
+
+  /** Sends a request and returns the response's whole body. */
+  async requestBody(
+    method: VaultRequest['method'],
+    path: string,
+    data?: JsonObject,
+    headers: VaultRequest['headers'] = {},
+  ): Promise<{ readonly [field: string]: unknown }> {
     const body = data === undefined ? '' : JSON.stringify(data);
-    const response = await this.#connection.send(
-      `${method} /v1/${path} HTTP/1.1\r\nHost: ${this.#host}\r\nX-Vault-Token: ${this.#target.token}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
-    );
+    const all = {
+      Host: this.#host,
+      'X-Vault-Token': this.#target.token,
+      'Content-Length': Buffer.byteLength(body),
+      ...headers,
+    };
+    const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`);
+    const response = await this.#connection.send(`${method} /v1/${path} HTTP/1.1\r\n${lines.join('')}\r\n${body}`);
     if (response === undefined || response.status >= 400)
       throw new Error(`${this.#target.name}: ${path}: ${response?.status ?? 'no response'} ${response?.body ?? ''}`);
     const parsed: unknown = response.body === '' ? {} : JSON.parse(response.body);
-    const found = isObject(parsed) ? (parsed['auth'] ?? parsed['data'] ?? parsed) : undefined;
-    return isObject(found) ? found : {};
+    return isObject(parsed) ? parsed : {};
   }
 
   /** Retries a request a bounded number of times, for mounts that are still initializing. */

@@ -27,21 +27,24 @@ export class HttpConnection {
   }
 
   /**
-   * Connects to `address` with a full TLS handshake. Returns undefined if the connection fails.
+   * Connects to `address` with a full TLS handshake by default. Returns undefined if the connection fails.
    *
    * @param ca - PEM CA certificate, or a context that trusts it.
    *   Reusing a context avoids parsing the certificate again.
+   * @param resumption - Holds the last TLS session that the server has sent. If set, the client offers to resume it.
    */
   static async open(
     address: string,
     ca: string | SecureContext | undefined,
     timeoutMs: number = responseTimeoutMs,
+    resumption?: { session?: Buffer },
   ): Promise<HttpConnection | undefined> {
     const { protocol, hostname: host, port } = new URL(address);
     const isTls = protocol === 'https:';
     const to = { host, port: Number(port === '' ? (isTls ? 443 : 80) : port) };
     const trust = typeof ca === 'object' ? { secureContext: ca } : { ca };
-    const socket = isTls ? connectTls({ ...to, ...trust }) : connectPlain(to);
+    const socket = isTls ? connectTls({ ...to, ...trust, ...resumption }) : connectPlain(to);
+    if (resumption !== undefined) socket.on('session', (session: Buffer) => (resumption.session = session));
     return await new Promise((resolve) => {
       const timer = setTimeout(() => socket.destroy(), timeoutMs);
       // Errors close the socket, so the close handler covers them.
@@ -62,7 +65,7 @@ export class HttpConnection {
   }
 
   /** Sends a raw request. Returns undefined if the connection closes before the response is complete. */
-  async send(request: string): Promise<HttpResponse | undefined> {
+  async send(request: string | Uint8Array): Promise<HttpResponse | undefined> {
     return await new Promise((resolve) => {
       if (!this.#isOpen) {
         resolve(undefined);

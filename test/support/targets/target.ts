@@ -11,7 +11,7 @@ export interface BenchmarkTarget {
 }
 
 export interface VaultRequest {
-  readonly method: 'GET' | 'LIST' | 'POST' | 'DELETE';
+  readonly method: 'GET' | 'LIST' | 'POST' | 'PATCH' | 'DELETE';
   /** API path without the `/v1/` prefix. */
   readonly path: string;
   readonly data?: { readonly [field: string]: Json };
@@ -19,4 +19,6 @@ export interface VaultRequest {
   readonly token: string;
   /** Whether to send `Connection: close`, so that the client's next request needs a new connection. HTTP only. */
   readonly closesConnection?: boolean;
+  /** Further headers. HTTP only. */
+  readonly headers?: { readonly [name: string]: string };
 }
