@@ -6,7 +6,8 @@ import { bareWork } from './bare-work.ts';
 
 const [cert, key] = process.argv.slice(2).map((file) => readFileSync(file));
 const handlers = new Map(Object.entries(bareWork).map(([name, prepare]) => [`/v1/${name}`, prepare()]));
-const server = createServer({ cert, key }, (request, response) => {
+// Like both servers, it asks for an optional client certificate.
+const server = createServer({ cert, key, requestCert: true, rejectUnauthorized: false }, (request, response) => {
   const handler = handlers.get(request.url ?? '');
   const body = JSON.stringify(handler?.() ?? {});
   response.writeHead(handler ? 200 : 404, { 'Content-Type': 'application/json', 'Content-Length': body.length });

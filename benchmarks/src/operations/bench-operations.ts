@@ -22,16 +22,19 @@ import { pkiOperations } from './table/pki.ts';
 import { snapshotOperation, systemOperations } from './table/system.ts';
 import { transitOperations } from './table/transit.ts';
 
-/** The snapshot comes last, so that it holds the data of all other rows. */
+/**
+ * The rows that leave leases and tokens come late, so that the periodic checks of those are not charged to other rows.
+ * The snapshot comes last, so that it holds the data of all rows.
+ */
 const operations: readonly Operation[] = [
   ...systemOperations,
   ...kvOperations,
   ...transitOperations,
+  ...pkiOperations,
+  ...clientOperations,
   ...credentialOperations,
   ...accessOperations,
   ...loginOperations,
-  ...pkiOperations,
-  ...clientOperations,
   snapshotOperation,
 ];
 const rowNames = ['node-idle', 'node-start', 'node-memory', ...operations.map(({ name }) => name)];

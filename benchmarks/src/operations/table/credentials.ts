@@ -83,6 +83,8 @@ async function mountDatabase(server: MeasuredServer): Promise<void> {
     connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${port}/postgres?sslmode=disable`,
     ...login,
     allowed_roles: 'app',
+    // Lockstep hashes the password by default. OpenBao would leave that to PostgreSQL, whose CPU time is not counted.
+    password_authentication: 'scram-sha-256',
   });
   await server.write('database/roles/app', {
     db_name: 'app',
