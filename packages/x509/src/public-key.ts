@@ -130,7 +130,12 @@ export function validatePublicKey(key: PublicKey, field: string): void {
   }
 }
 
+/** OpenSSL prepares a key at its first use, which doubles the time of a P-256 verification. */
+const importedKeys = new WeakMap<PublicKey, KeyObject>();
+
 /** Converts a public key to a `KeyObject`. Throws `invalid-input` if its point is off the curve or has low order. */
 export function importPublicKey(key: PublicKey, field: string): KeyObject {
-  return parseUntrustedPublicKey(key.spki, field);
+  const imported = importedKeys.get(key) ?? parseUntrustedPublicKey(key.spki, field);
+  importedKeys.set(key, imported);
+  return imported;
 }

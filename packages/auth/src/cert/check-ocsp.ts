@@ -1,4 +1,3 @@
-import type { X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { computeBackoffMs } from '@lockstep/contract/backoff';
 import type { Call } from '@lockstep/contract/engine';
@@ -7,6 +6,7 @@ import { defineMainThreadTask, type MainThreadTask } from '@lockstep/contract/ma
 import { createLruCache, type LruCache } from '@lockstep/net/lru-cache';
 import { type OcspQuery, type OcspStatus, readOcspResponse, writeOcspRequest } from '@lockstep/x509/ocsp-client';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
+import { parseUntrustedCertificate } from '@lockstep/x509/untrusted-key';
 import type { Chain } from '@lockstep/x509/path/chain-builder';
 import { isClockStepError, requireSameAcrossStep } from '@lockstep/contract/clock-step';
 import { roleStorageKey } from '../roles/role-name.ts';
@@ -26,19 +26,14 @@ const defaultOcspCacheSize = 100;
 const ocspResponseAgeMsMax = 86_400_000;
 
 /** Reports whether the certificate passes the OCSP check (RFC 6960) that the role requires, if any. */
-export async function passesOcspCheck(
-  call: Call,
-  role: TrustedCertificate,
-  certificate: X509Certificate,
-  [leaf, issuer]: Chain,
-): Promise<boolean> {
+export async function passesOcspCheck(call: Call, role: TrustedCertificate, [leaf, issuer]: Chain): Promise<boolean> {
   // An OCSP request needs the issuer's certificate. Skip the check if the role trusts the leaf directly, without an
   // issuer.
   if (!role.ocspEnabled || leaf === undefined || issuer === undefined) return true;
   // Include the role's version in the cache key, because updating the role may change which OCSP responders are
   // trusted.
   const key = [role.name, call.state.version(roleStorageKey(role.name)), issuer.fingerprint, leaf.serial].join(' ');
-  const servers = role.ocspServers.length > 0 ? role.ocspServers : listResponderUrls(certificate);
+  const servers = role.ocspServers.length > 0 ? role.ocspServers : listResponderUrls(leaf.der);
   // Copy the DER, because a view would take its whole buffer to the main thread.
   return await checkOcspStatus(call, { key, role, servers, issuer: new Uint8Array(issuer.der), serial: leaf.serial });
 }
@@ -140,7 +135,8 @@ async function postWithRetries(
   }
 }
 
-function listResponderUrls(certificate: X509Certificate): readonly string[] {
+function listResponderUrls(der: Uint8Array): readonly string[] {
+  const certificate = parseUntrustedCertificate(der, 'client certificate');
   const urls = (certificate.infoAccess ?? '').matchAll(/^OCSP - URI:(https?:\/\/\S+)$/gm);
   return [...urls].map(([, url = '']) => url).slice(0, ocspServersMax);
 }

@@ -1,4 +1,3 @@
-import type { X509Certificate } from 'node:crypto';
 import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, requireGlobCostWithinLimit } from '@lockstep/contract/glob';
@@ -30,8 +29,6 @@ const rolesTriedPerLoginMax = 256;
 /** The certificates that a client presented in its handshake. */
 interface PresentedChain {
   readonly leaf: PathValidationCertificate;
-  /** The leaf certificate, parsed by node:crypto. */
-  readonly certificate: X509Certificate;
   readonly names: CertificateNames;
   readonly intermediates: readonly PathValidationCertificate[];
   /**
@@ -69,19 +66,25 @@ export async function logIn(call: Call, fields: { readonly name: string }): Prom
   throw new LoginFailedError(
     'invalid-input',
     'invalid certificate or no client certificate supplied',
-    findValidityProblem(presented.certificate, call.now) ?? reason,
+    findValidityProblem(presented.leaf, call.now) ?? reason,
   );
 }
 
-function findValidityProblem({ validFromDate, validToDate }: X509Certificate, nowMs: number): string | undefined {
-  if (nowMs > validToDate.getTime()) return 'the certificate has expired';
-  return nowMs < validFromDate.getTime() ? 'the certificate is not valid yet' : undefined;
+function findValidityProblem(
+  { notBeforeMs, notAfterMs }: PathValidationCertificate,
+  nowMs: number,
+): string | undefined {
+  if (nowMs > notAfterMs) return 'the certificate has expired';
+  return nowMs < notBeforeMs ? 'the certificate is not valid yet' : undefined;
 }
 
 function requirePresentedChain(call: Call): PresentedChain {
   const { from } = call;
   if (from?.certificate === undefined) throw new LockstepError('invalid-input', 'client certificate must be supplied');
-  return parsePresented(from.certificate, from.authorities ?? [], call);
+  const presented = parsePresented(from.certificate, from.authorities ?? [], call);
+  // The later checks of a stored login need not repeat this slow one.
+  parseUntrustedCertificate(from.certificate, 'client certificate');
+  return presented;
 }
 
 function parsePresented(der: Uint8Array, issuers: readonly Uint8Array[], time?: RequestTime): PresentedChain {
@@ -92,9 +95,7 @@ function parsePresented(der: Uint8Array, issuers: readonly Uint8Array[], time?: 
   const chains = createBuilder(time?.now);
   const laterChains =
     time === undefined || time.clockStepMs === 0 ? undefined : createBuilder(time.now + time.clockStepMs);
-  const certificate = parseUntrustedCertificate(der, 'client certificate');
-  const names = readCertificateNames(certificate, leaf.subject);
-  return { leaf, certificate, names, intermediates, chains, laterChains };
+  return { leaf, names: readCertificateNames(leaf), intermediates, chains, laterChains };
 }
 
 /** The result of checking a certificate chain against a role. */
@@ -105,7 +106,7 @@ type Verdict =
 async function verifyAgainstRole(
   call: Call,
   role: TrustedCertificate,
-  { leaf, certificate, names, chains, laterChains }: PresentedChain,
+  { leaf, names, chains, laterChains }: PresentedChain,
 ): Promise<Verdict> {
   const anchors = await loadTrustAnchors(call.state, roleStorageKey(role.name));
   const paths = anchors.flatMap((anchor) => chains.build(anchor));
@@ -122,7 +123,7 @@ async function verifyAgainstRole(
   if (unlisted.length === 0) return reject('a CRL revokes the certificate or one of its issuers');
   const path = unlisted.find((chain) => !chain.some(({ der }) => call.cluster.isCertificateRevoked(der)));
   if (path === undefined) return reject('this cluster has revoked the certificate or one of its issuers');
-  if (!(await passesOcspCheck(call, role, certificate, path)))
+  if (!(await passesOcspCheck(call, role, path)))
     return reject('OCSP reports the certificate as revoked or unknown, or no responder gave a valid response');
   return { kind: 'accepted', issuers: path.slice(1).map(({ der }) => der) };
 }
@@ -175,16 +176,12 @@ export function parsePayload(
   return { name, chain: parsePresented(decode(der), authorities.map(decode), time) };
 }
 
-function buildGrant(
-  call: Call,
-  role: TrustedCertificate,
-  { leaf, certificate, names, intermediates }: PresentedChain,
-): LoginGrant {
+function buildGrant(call: Call, role: TrustedCertificate, { leaf, names, intermediates }: PresentedChain): LoginGrant {
   const { commonName } = names;
   const metadata = {
     cert_name: role.name,
     common_name: commonName,
-    serial_number: BigInt(`0x${certificate.serialNumber}`).toString(),
+    serial_number: BigInt(`0x${leaf.serial}`).toString(),
     subject_key_id: formatColonHex(leaf.keyId),
     authority_key_id: formatColonHex(leaf.authorityKeyId),
     ...certExtensionsToTokenMetadata(leaf, role.metadataExtensions),
@@ -192,7 +189,7 @@ function buildGrant(
   const certificates = [leaf, ...intermediates].map(({ der }) => Buffer.from(der).toString('base64'));
   return {
     alias: {
-      name: getAliasName(names) ?? certificate.fingerprint256,
+      name: getAliasName(names) ?? formatColonHex(leaf.fingerprint).toUpperCase(),
       ...(getAliasName(names) === undefined ? { isEphemeral: true } : {}),
       metadata: readConfig(call).hasAliasMetadata ? metadata : {},
     },

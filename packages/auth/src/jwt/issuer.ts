@@ -95,8 +95,14 @@ export function listConfiguredKeys(config: JwtConfig): readonly VerificationKey[
   return keys;
 }
 
+const keyHashes = new WeakMap<KeyObject, string>();
+
+/** Returns `JwtLogin.keyHash`. It is cached, because encoding a key takes longer than verifying an RSA signature. */
 export function hashPublicKey(key: KeyObject): string {
-  return hash('sha256', key.export({ type: 'spki', format: 'der' }), 'base64url').slice(0, 22);
+  const keyHash =
+    keyHashes.get(key) ?? hash('sha256', key.export({ type: 'spki', format: 'der' }), 'base64url').slice(0, 22);
+  keyHashes.set(key, keyHash);
+  return keyHash;
 }
 
 /** Returns the locations in `jwks_url` or `jwks_pairs`. */
