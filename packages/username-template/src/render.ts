@@ -31,7 +31,11 @@ export interface TemplateContext extends TemplateFunctionContext {
  * @throws {LockstepError} `invalid-input` if the template is invalid, or exceeds the limits on steps or output.
  */
 export function renderTemplate(text: string, context: TemplateContext): string {
-  const { body, definitions } = parseTemplate(text);
+  return renderParsedTemplate(parseTemplate(text), context);
+}
+
+/** Like {@link renderTemplate}, for a caller that renders one template several times. */
+export function renderParsedTemplate({ body, definitions }: Template, context: TemplateContext): string {
   const fields = new Map(Object.entries(context.fields).map(([name, value]) => [name, toByteString(value)]));
   const run: Run = { context, definitions, output: '', steps: 0 };
   renderNodes(body, createScope(run, fields, 0));

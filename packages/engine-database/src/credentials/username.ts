@@ -5,7 +5,8 @@ import type { DatabaseKind } from '@lockstep/database-plugin/database';
 import { readStringSetting } from '../connections/detail-fields.ts';
 import type { Connection } from '../facts.generated.ts';
 import { leasedUserStorageKey } from '../keys.ts';
-import { renderTemplate } from '@lockstep/username-template/render';
+import { renderParsedTemplate, renderTemplate } from '@lockstep/username-template/render';
+import { parseTemplate, type Template } from '@lockstep/username-template/template';
 import {
   generateHmacTaggedName,
   listUsernameKeys,
@@ -27,7 +28,7 @@ export function generateUsername(
   },
 ): string {
   const connectionTemplate = readStringSetting(JSON.parse(options.connection.details), 'username_template');
-  const template = options.template || connectionTemplate || options.kind.usernameTemplate;
+  const template = parseTemplate(options.template || connectionTemplate || options.kind.usernameTemplate);
   const mark = listUsernameKeys(call).at(-1);
   // Display names of users and pods can contain characters that are invalid in a username.
   const fields = {
@@ -36,7 +37,7 @@ export function generateUsername(
   };
   const { kind } = options;
   const bytesMax = kind.truncatesUsernames === true ? kind.usernameLengthMax : undefined;
-  const rendered = renderTemplate(template, {
+  const rendered = renderParsedTemplate(template, {
     fields,
     randomString: (length) =>
       mark === undefined
@@ -61,7 +62,7 @@ export function checkUsernameTemplate(template: string): void {
   if (template.length > usernameTemplateLengthMax)
     throw fieldError('username_template', `must be at most ${usernameTemplateLengthMax} characters long`);
   try {
-    if (template !== '' && isConstantTemplate(template, { DisplayName: 'x', RoleName: 'x' }))
+    if (template !== '' && isConstantTemplate(parseTemplate(template), { DisplayName: 'x', RoleName: 'x' }))
       throw new LockstepError('invalid-input', `it ${constantTemplateMessage}`);
   } catch (error) {
     if (!(error instanceof LockstepError)) throw error;
@@ -85,10 +86,14 @@ const constantTemplateMessage = 'produces the same name every time; add {{random
  * Returns whether the template always produces the same username. Such a template is unsafe: if the account already
  * exists, creation fails and the cleanup drops that account.
  */
-function isConstantTemplate(template: string, fields: { readonly [name: string]: string }, bytesMax?: number): boolean {
+function isConstantTemplate(
+  template: Template,
+  fields: { readonly [name: string]: string },
+  bytesMax?: number,
+): boolean {
   const [one, other] = ['x', 'y'].map((letter, index) =>
     truncateUtf8(
-      renderTemplate(template, { fields, randomString: (length) => letter.repeat(length), nowMs: index * 1e12 }),
+      renderParsedTemplate(template, { fields, randomString: (length) => letter.repeat(length), nowMs: index * 1e12 }),
       bytesMax,
     ),
   );

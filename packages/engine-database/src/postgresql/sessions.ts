@@ -29,7 +29,9 @@ export class PostgresqlSessionPool {
     this.#pool = new ConnectionPool<PostgresqlSession>(
       (signal) => this.#connect(address, signal),
       size,
-      (session, signal) => requireTargetSessionAttrs(session, address.target, this.#hosts.withTimeout(signal)),
+      address.target === 'any'
+        ? undefined
+        : (session, signal) => requireTargetSessionAttrs(session, address.target, this.#hosts.withTimeout(signal)),
     );
   }
 
