@@ -48,8 +48,8 @@ function affectsClients(problem: NodeProblem): boolean {
 }
 
 /** Returns the condition that selects the status of `sys/health`. */
-export function getHealthCondition(node: NodeContext): HealthCondition {
-  return findFailingCondition(node) ?? (node.consensus.status().raft.role === 'leader' ? 'active' : 'standby');
+export function getHealthCondition(node: NodeContext, isStandby: boolean): HealthCondition {
+  return findFailingCondition(node) ?? (isStandby ? 'standby' : 'active');
 }
 
 /** Returns whether the node passes its HTTP and gRPC health checks. */

@@ -158,7 +158,7 @@ async function handleHealth(node: NodeContext, query: HealthQuery): Promise<Node
     ...(node.config.isFirstStartPending?.() === true ? { first_start_pending: true } : {}),
     ...(query.members ? listMemberAddresses(node) : {}),
   };
-  return { kind: 'flat', status: getHealthStatusCode(getHealthCondition(node), query), body };
+  return { kind: 'flat', status: getHealthStatusCode(getHealthCondition(node, isStandby), query), body };
 }
 
 /** Returns the addresses that clients learn. The index orders the lists of different nodes. */
