@@ -11,14 +11,25 @@ import { writeApiFiles } from './generate-api.ts';
 import { loadProtos, listProtoFiles } from './proto-lock.ts';
 import { getSpecifier, lineWidth, repositoryRoot } from './source-tree.ts';
 
-/** Maps each supported protobuf scalar type to [suffix of its codec function in `wire.ts`, TypeScript type]. */
-const scalars: { readonly [type: string]: readonly [string, string] } = {
-  bool: ['Bool', 'boolean'],
-  bytes: ['Bytes', 'Uint8Array'],
-  string: ['Text', 'string'],
-  uint32: ['Uint', 'number'],
-  uint64: ['Uint', 'number'],
+/** Maps each supported protobuf scalar type to [suffix of its methods in `wire.ts`, TypeScript type, default value]. */
+const scalars: { readonly [type: string]: readonly [string, string, string] } = {
+  bool: ['Bool', 'boolean', 'false'],
+  bytes: ['Bytes', 'Uint8Array', 'wire.noBytes'],
+  string: ['Text', 'string', "''"],
+  uint32: ['Uint', 'number', '0'],
+  uint64: ['Uint', 'number', '0'],
 };
+
+/** How the generated code treats a field. */
+interface FieldCode {
+  /** The suffixes of the field's methods in `WireReader` and `WireWriter`. */
+  readonly read: string;
+  readonly write: string;
+  readonly type: string;
+  readonly initial: string;
+  /** The codec of an embedded message. */
+  readonly codec?: string;
+}
 
 /** Records that the generated module needs `names` from the file at `path`. */
 type AddImport = (path: string, names: string) => void;
@@ -30,15 +41,18 @@ export function writeProtoModules(): void {
 
 /** Returns the source of one module per proto package, by path from the repository root. */
 export function generateProtoModules(): ReadonlyMap<string, string> {
+  return new Map(loadStoredPackages().map((scope) => [outputPath(scope), generateProtoModule(scope)]));
+}
+
+/** Loads the proto packages of the stored formats. */
+export function loadStoredPackages(): readonly protobuf.Namespace[] {
   const files = listProtoFiles().filter((file) => /^lockstep\/(facts|log)\//.test(file));
   const loaded = loadProtos(files.toSorted());
-  return new Map(
-    [...new Set(files.map((file) => posix.dirname(file)))].map((folder) => {
-      const scope = loaded.lookup(folder.split('/'));
-      if (!(scope instanceof protobuf.Namespace)) throw new Error(`${folder}: the package must match the folder`);
-      return [outputPath(scope), generateProtoModule(scope)];
-    }),
-  );
+  return [...new Set(files.map((file) => posix.dirname(file)))].map((folder) => {
+    const scope = loaded.lookup(folder.split('/'));
+    if (!(scope instanceof protobuf.Namespace)) throw new Error(`${folder}: the package must match the folder`);
+    return scope;
+  });
 }
 
 /** Returns the source for one proto package. Throws if a message uses a feature that the codec does not support. */
@@ -74,20 +88,43 @@ function sortMessages(scope: protobuf.Namespace): readonly protobuf.Type[] {
  * them changes the stored bytes.
  */
 function renderMessage(type: protobuf.Type, addImport: AddImport): string {
-  const isSnakeCase = readDirectives(type, 'snake-case').includes(type.name);
-  const fields = type.fieldsArray.map((field) => {
-    const name = isSnakeCase ? field.name : camelCase(field.name);
-    const [call, valueType] = describeField(field, addImport);
+  const names = listPropertyNames(type);
+  const fields = type.fieldsArray.map((field, at) => {
+    const name = names[at];
+    const code = describeField(field, addImport);
+    const property = `value.${name}`;
+    const codec = code.codec === undefined ? [] : [code.codec];
+    const read = `reader.read${code.read}(${[...(field.repeated ? [property] : []), ...codec].join(', ')})`;
     return {
-      member: `${docComment(field, '  ')}  readonly ${name}: ${valueType};\n`,
-      row: `  ${name}: wire.${call},\n`,
+      member: `${docComment(field, '  ')}  readonly ${name}: ${code.type};\n`,
+      initial: `      ${name}: ${code.initial},\n`,
+      read: `        case ${field.id}: ${field.repeated ? read : `${property} = ${read}`}; break;\n`,
+      write: `    writer.write${code.write}(${[field.id, property, ...codec].join(', ')});\n`,
     };
   });
+  const render = (part: keyof (typeof fields)[number]): string => fields.map((field) => field[part]).join('');
   return `${docComment(type, '')}export interface ${type.name} {
-${fields.map(({ member }) => member).join('')}}
-export const ${codecName(type)}: wire.MessageCodec<${type.name}> = wire.message({
-${fields.map(({ row }) => row).join('')}});
+${render('member')}}
+export const ${codecName(type)}: wire.MessageCodec<${type.name}> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<${type.name}> = {
+${render('initial')}    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+${render('read')}        default: reader.skipField();
+      }
+    return value;
+  },
+  (${fields.length === 0 ? '' : 'writer, value'}) => {
+${render('write')}  },
+);
 `;
+}
+
+/** Returns the names of a message's fields in TypeScript, in declaration order. */
+export function listPropertyNames(type: protobuf.Type): readonly string[] {
+  const isSnakeCase = readDirectives(type, 'snake-case').includes(type.name);
+  return type.fieldsArray.map(({ name }) => (isSnakeCase ? name : camelCase(name)));
 }
 
 /** Renders `oneof fact` as a union that is discriminated by `type`. */
@@ -105,16 +142,13 @@ function renderFacts(type: protobuf.Type, addImport: AddImport): string {
   });
   const name = type.name === 'Fact' ? camelCase(`_${packageName(type)}_fact`) : type.name;
   return `${docComment(type, '')}export type ${name} =${facts.map(({ variant }) => variant).join('')};
-export const ${lowerFirst(name)}s: wire.Codec<${name}> = wire.createFactCodec({
+export const ${lowerFirst(name)}s: wire.Codec<${name}> = /* @__PURE__ */ wire.createFactCodec({
 ${facts.map(({ row }) => row).join('')}});
 `;
 }
 
-/**
- * Returns the source code of a protobuf field's codec definition, such as `text(1)`, and the field's TypeScript type.
- */
-function describeField(field: protobuf.Field, addImport: AddImport): readonly [string, string] {
-  const { id, repeated, resolvedType } = field;
+function describeField(field: protobuf.Field, addImport: AddImport): FieldCode {
+  const { repeated, resolvedType } = field;
   const isOptional = field.options?.['proto3_optional'] === true;
   if (field.map || (field.partOf !== null && !isOptional))
     throw new Error(`${field.fullName}: maps, and oneofs other than "fact", are not supported`);
@@ -122,25 +156,29 @@ function describeField(field: protobuf.Field, addImport: AddImport): readonly [s
     if (field.type !== 'bytes' || repeated || isOptional)
       throw new Error(`${field.fullName}: debug_redact requires a plain bytes field`);
     addImport('packages/contract/src/secret.ts', 'type { Secret }');
-    return [`secretBytes(${id})`, 'Secret'];
+    return { read: 'Secret', write: 'Secret', type: 'Secret', initial: 'wire.createEmptySecret()' };
   }
   if (resolvedType instanceof protobuf.Type) {
     importMessage(resolvedType, addImport);
+    const { name } = resolvedType;
+    const codec = codecName(resolvedType);
     return repeated
-      ? [`repeatedEmbed(${id}, ${codecName(resolvedType)})`, `readonly ${resolvedType.name}[]`]
-      : [`embed(${id}, ${codecName(resolvedType)})`, `${resolvedType.name} | undefined`];
+      ? { read: 'RepeatedMessage', write: 'RepeatedMessage', type: `readonly ${name}[]`, initial: '[]', codec }
+      : { read: 'Message', write: 'Message', type: `${name} | undefined`, initial: 'undefined', codec };
   }
   return describeScalar(field, isOptional);
 }
 
-function describeScalar(field: protobuf.Field, isOptional: boolean): readonly [string, string] {
+function describeScalar(field: protobuf.Field, isOptional: boolean): FieldCode {
   const scalar = scalars[field.resolvedType instanceof protobuf.Enum ? 'uint32' : field.type];
   if (scalar === undefined || (field.repeated && field.type === 'bool'))
     throw new Error(`${field.fullName}: the field's type is not supported`);
-  const [suffix, type] = scalar;
-  if (field.repeated) return [`repeated${suffix}(${field.id})`, `readonly ${type}[]`];
-  if (isOptional) return [`optional${suffix}(${field.id})`, `${type} | undefined`];
-  return [`${lowerFirst(suffix)}(${field.id})`, type];
+  const [suffix, type, initial] = scalar;
+  if (field.repeated)
+    return { read: `Repeated${suffix}`, write: `Repeated${suffix}`, type: `readonly ${type}[]`, initial: '[]' };
+  if (isOptional)
+    return { read: suffix, write: `Optional${suffix}`, type: `${type} | undefined`, initial: 'undefined' };
+  return { read: suffix, write: suffix, type, initial };
 }
 
 function importMessage(type: protobuf.Type, addImport: AddImport): void {
@@ -165,7 +203,7 @@ function docComment({ comment }: protobuf.ReflectionObject, indent: string): str
  * Returns the path of the module for a definition's package. Without a directive, `lockstep.facts.NAME.v1` belongs to
  * the auth method NAME if its folder exists, and otherwise to `packages/engine-NAME`.
  */
-function outputPath(node: protobuf.ReflectionObject): string {
+export function outputPath(node: protobuf.ReflectionObject): string {
   const name = packageName(node);
   const authFolder = `packages/auth/src/${name}`;
   const folder = existsSync(join(repositoryRoot, authFolder)) ? authFolder : `packages/engine-${name}/src`;
@@ -184,7 +222,7 @@ function readDirectives(node: protobuf.ReflectionObject, name: 'output' | 'snake
 
 /** Returns the short name of a definition's protobuf package, such as `kv` for `lockstep.facts.kv.v1`. */
 const packageName = (node: protobuf.ReflectionObject): string => node.fullName.replace(/^.*\.(\w+)\.v1\b.*$/, '$1');
-const codecName = (type: protobuf.Type): string => `${lowerFirst(type.name)}Codec`;
+export const codecName = (type: protobuf.Type): string => `${lowerFirst(type.name)}Codec`;
 const lowerFirst = (name: string): string => name.charAt(0).toLowerCase() + name.slice(1);
 const camelCase = (name: string): string => name.replaceAll(/_./g, (match) => match.charAt(1).toUpperCase());
 

@@ -8,10 +8,25 @@ export interface EntryBody {
   /** Encoded Transaction messages. */
   readonly transactions: readonly Uint8Array[];
 }
-export const entryBodyCodec: wire.MessageCodec<EntryBody> = wire.message({
-  timeMs: wire.uint(1),
-  transactions: wire.repeatedBytes(2),
-});
+export const entryBodyCodec: wire.MessageCodec<EntryBody> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<EntryBody> = {
+      timeMs: 0,
+      transactions: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.timeMs = reader.readUint(); break;
+        case 2: reader.readRepeatedBytes(value.transactions); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.timeMs);
+    writer.writeRepeatedBytes(2, value.transactions);
+  },
+);
 
 /** A precondition of a transaction. If a node does not recognize `kind`, it stops instead of skipping the check. */
 export interface Expect {
@@ -20,12 +35,31 @@ export interface Expect {
   readonly key: string;
   readonly number: number;
 }
-export const expectCodec: wire.MessageCodec<Expect> = wire.message({
-  kind: wire.uint(1),
-  mount: wire.text(2),
-  key: wire.text(3),
-  number: wire.uint(4),
-});
+export const expectCodec: wire.MessageCodec<Expect> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Expect> = {
+      kind: 0,
+      mount: '',
+      key: '',
+      number: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.kind = reader.readUint(); break;
+        case 2: value.mount = reader.readText(); break;
+        case 3: value.key = reader.readText(); break;
+        case 4: value.number = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.kind);
+    writer.writeText(2, value.mount);
+    writer.writeText(3, value.key);
+    writer.writeUint(4, value.number);
+  },
+);
 
 export interface FactRecord {
   /** Mount ID. The mount table determines the engine. */
@@ -34,11 +68,28 @@ export interface FactRecord {
   /** Encoded `Fact` message from the engine's lockstep.facts package. */
   readonly fact: Uint8Array;
 }
-export const factRecordCodec: wire.MessageCodec<FactRecord> = wire.message({
-  mount: wire.text(1),
-  factVersion: wire.uint(2),
-  fact: wire.bytes(3),
-});
+export const factRecordCodec: wire.MessageCodec<FactRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<FactRecord> = {
+      mount: '',
+      factVersion: 0,
+      fact: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        case 2: value.factVersion = reader.readUint(); break;
+        case 3: value.fact = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+    writer.writeUint(2, value.factVersion);
+    writer.writeBytes(3, value.fact);
+  },
+);
 
 /** The outcome of a request, to be stored under its idempotency key. */
 export interface IdempotencyRequest {
@@ -54,23 +105,59 @@ export interface IdempotencyRequest {
   /** The request's `X-Lockstep-Attempt`. Absent if it had none, and before fact version 14. */
   readonly attemptNumber: number | undefined;
 }
-export const idempotencyRequestCodec: wire.MessageCodec<IdempotencyRequest> = wire.message({
-  key: wire.text(1),
-  reply: wire.optionalText(2),
-  supersedesVersion: wire.uint(3),
-  isFromResult: wire.bool(4),
-  attemptNumber: wire.optionalUint(5),
-});
+export const idempotencyRequestCodec: wire.MessageCodec<IdempotencyRequest> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IdempotencyRequest> = {
+      key: '',
+      reply: undefined,
+      supersedesVersion: 0,
+      isFromResult: false,
+      attemptNumber: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.reply = reader.readText(); break;
+        case 3: value.supersedesVersion = reader.readUint(); break;
+        case 4: value.isFromResult = reader.readBool(); break;
+        case 5: value.attemptNumber = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeOptionalText(2, value.reply);
+    writer.writeUint(3, value.supersedesVersion);
+    writer.writeBool(4, value.isFromResult);
+    writer.writeOptionalUint(5, value.attemptNumber);
+  },
+);
 
 export interface TransactionAuthor {
   /** The token's display name. */
   readonly actor: string;
   readonly entityId: string;
 }
-export const transactionAuthorCodec: wire.MessageCodec<TransactionAuthor> = wire.message({
-  actor: wire.text(1),
-  entityId: wire.text(2),
-});
+export const transactionAuthorCodec: wire.MessageCodec<TransactionAuthor> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TransactionAuthor> = {
+      actor: '',
+      entityId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.actor = reader.readText(); break;
+        case 2: value.entityId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.actor);
+    writer.writeText(2, value.entityId);
+  },
+);
 
 /** The changes made by one request, applied atomically. */
 export interface Transaction {
@@ -92,14 +179,37 @@ export interface Transaction {
   /** Who sent the request. Absent for a background job, or if no fact can change an object that has a history. */
   readonly author: TransactionAuthor | undefined;
 }
-export const transactionCodec: wire.MessageCodec<Transaction> = wire.message({
-  expects: wire.repeatedEmbed(1, expectCodec),
-  facts: wire.repeatedEmbed(2, factRecordCodec),
-  idempotency: wire.embed(3, idempotencyRequestCodec),
-  restoredIndex: wire.uint(4),
-  decidedMs: wire.uint(5),
-  author: wire.embed(6, transactionAuthorCodec),
-});
+export const transactionCodec: wire.MessageCodec<Transaction> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Transaction> = {
+      expects: [],
+      facts: [],
+      idempotency: undefined,
+      restoredIndex: 0,
+      decidedMs: 0,
+      author: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.expects, expectCodec); break;
+        case 2: reader.readRepeatedMessage(value.facts, factRecordCodec); break;
+        case 3: value.idempotency = reader.readMessage(idempotencyRequestCodec); break;
+        case 4: value.restoredIndex = reader.readUint(); break;
+        case 5: value.decidedMs = reader.readUint(); break;
+        case 6: value.author = reader.readMessage(transactionAuthorCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.expects, expectCodec);
+    writer.writeRepeatedMessage(2, value.facts, factRecordCodec);
+    writer.writeMessage(3, value.idempotency, idempotencyRequestCodec);
+    writer.writeUint(4, value.restoredIndex);
+    writer.writeUint(5, value.decidedMs);
+    writer.writeMessage(6, value.author, transactionAuthorCodec);
+  },
+);
 
 /** A restore from a saved snapshot. A node that lacks the file fetches it from a peer before applying later entries. */
 export interface Restore {
@@ -119,14 +229,37 @@ export interface Restore {
   /** Encoded Recoveries of the replaced state. They describe the members, which a restore keeps. */
   readonly recoveries: Uint8Array | undefined;
 }
-export const restoreCodec: wire.MessageCodec<Restore> = wire.message({
-  savedId: wire.text(1),
-  timeMs: wire.uint(2),
-  versionOffset: wire.uint(3),
-  timeOffsetMs: wire.uint(4),
-  containments: wire.optionalBytes(5),
-  recoveries: wire.optionalBytes(6),
-});
+export const restoreCodec: wire.MessageCodec<Restore> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Restore> = {
+      savedId: '',
+      timeMs: 0,
+      versionOffset: 0,
+      timeOffsetMs: 0,
+      containments: undefined,
+      recoveries: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.savedId = reader.readText(); break;
+        case 2: value.timeMs = reader.readUint(); break;
+        case 3: value.versionOffset = reader.readUint(); break;
+        case 4: value.timeOffsetMs = reader.readUint(); break;
+        case 5: value.containments = reader.readBytes(); break;
+        case 6: value.recoveries = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.savedId);
+    writer.writeUint(2, value.timeMs);
+    writer.writeUint(3, value.versionOffset);
+    writer.writeUint(4, value.timeOffsetMs);
+    writer.writeOptionalBytes(5, value.containments);
+    writer.writeOptionalBytes(6, value.recoveries);
+  },
+);
 
 /** A forced recovery that an operator ran on a stopped node after permanent loss of quorum. */
 export interface Recovery {
@@ -158,22 +291,61 @@ export interface Recovery {
   /** API addresses of all members that the recovery removed. They are probed for a second leader. */
   readonly excludedAddresses: readonly string[];
 }
-export const recoveryCodec: wire.MessageCodec<Recovery> = wire.message({
-  epoch: wire.uint(1),
-  node: wire.uint(2),
-  atMs: wire.uint(3),
-  command: wire.text(4),
-  by: wire.text(5),
-  program: wire.text(6),
-  lastIndex: wire.uint(7),
-  lastTerm: wire.uint(8),
-  commit: wire.uint(9),
-  removedNodes: wire.repeatedUint(10),
-  epochId: wire.text(11),
-  region: wire.text(12),
-  rejoiningAddresses: wire.repeatedText(13),
-  excludedAddresses: wire.repeatedText(14),
-});
+export const recoveryCodec: wire.MessageCodec<Recovery> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Recovery> = {
+      epoch: 0,
+      node: 0,
+      atMs: 0,
+      command: '',
+      by: '',
+      program: '',
+      lastIndex: 0,
+      lastTerm: 0,
+      commit: 0,
+      removedNodes: [],
+      epochId: '',
+      region: '',
+      rejoiningAddresses: [],
+      excludedAddresses: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.epoch = reader.readUint(); break;
+        case 2: value.node = reader.readUint(); break;
+        case 3: value.atMs = reader.readUint(); break;
+        case 4: value.command = reader.readText(); break;
+        case 5: value.by = reader.readText(); break;
+        case 6: value.program = reader.readText(); break;
+        case 7: value.lastIndex = reader.readUint(); break;
+        case 8: value.lastTerm = reader.readUint(); break;
+        case 9: value.commit = reader.readUint(); break;
+        case 10: reader.readRepeatedUint(value.removedNodes); break;
+        case 11: value.epochId = reader.readText(); break;
+        case 12: value.region = reader.readText(); break;
+        case 13: reader.readRepeatedText(value.rejoiningAddresses); break;
+        case 14: reader.readRepeatedText(value.excludedAddresses); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.epoch);
+    writer.writeUint(2, value.node);
+    writer.writeUint(3, value.atMs);
+    writer.writeText(4, value.command);
+    writer.writeText(5, value.by);
+    writer.writeText(6, value.program);
+    writer.writeUint(7, value.lastIndex);
+    writer.writeUint(8, value.lastTerm);
+    writer.writeUint(9, value.commit);
+    writer.writeRepeatedUint(10, value.removedNodes);
+    writer.writeText(11, value.epochId);
+    writer.writeText(12, value.region);
+    writer.writeRepeatedText(13, value.rejoiningAddresses);
+    writer.writeRepeatedText(14, value.excludedAddresses);
+  },
+);
 
 /** An unencrypted log entry that takes effect at commit on every node, including sealed nodes. */
 export interface ControlEntry {
@@ -195,12 +367,31 @@ export interface ControlEntry {
    */
   readonly recovery: Recovery | undefined;
 }
-export const controlEntryCodec: wire.MessageCodec<ControlEntry> = wire.message({
-  seal: wire.bytes(1),
-  bootstrap: wire.bytes(2),
-  restore: wire.embed(3, restoreCodec),
-  recovery: wire.embed(4, recoveryCodec),
-});
+export const controlEntryCodec: wire.MessageCodec<ControlEntry> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ControlEntry> = {
+      seal: wire.noBytes,
+      bootstrap: wire.noBytes,
+      restore: undefined,
+      recovery: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.seal = reader.readBytes(); break;
+        case 2: value.bootstrap = reader.readBytes(); break;
+        case 3: value.restore = reader.readMessage(restoreCodec); break;
+        case 4: value.recovery = reader.readMessage(recoveryCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBytes(1, value.seal);
+    writer.writeBytes(2, value.bootstrap);
+    writer.writeMessage(3, value.restore, restoreCodec);
+    writer.writeMessage(4, value.recovery, recoveryCodec);
+  },
+);
 
 /**
  * The root key, encrypted by one seal. Any one seal is enough to unseal the cluster and decrypt its snapshots. Field
@@ -218,14 +409,37 @@ export interface WrappedRootKey {
   readonly setId: Uint8Array;
   readonly wrappedRootKey: Uint8Array;
 }
-export const wrappedRootKeyCodec: wire.MessageCodec<WrappedRootKey> = wire.message({
-  name: wire.text(1),
-  kind: wire.text(3),
-  shares: wire.uint(4),
-  threshold: wire.uint(5),
-  setId: wire.bytes(6),
-  wrappedRootKey: wire.bytes(7),
-});
+export const wrappedRootKeyCodec: wire.MessageCodec<WrappedRootKey> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<WrappedRootKey> = {
+      name: '',
+      kind: '',
+      shares: 0,
+      threshold: 0,
+      setId: wire.noBytes,
+      wrappedRootKey: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 3: value.kind = reader.readText(); break;
+        case 4: value.shares = reader.readUint(); break;
+        case 5: value.threshold = reader.readUint(); break;
+        case 6: value.setId = reader.readBytes(); break;
+        case 7: value.wrappedRootKey = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(3, value.kind);
+    writer.writeUint(4, value.shares);
+    writer.writeUint(5, value.threshold);
+    writer.writeBytes(6, value.setId);
+    writer.writeBytes(7, value.wrappedRootKey);
+  },
+);
 
 export interface KeyRotation {
   readonly isEnabled: boolean;
@@ -234,11 +448,28 @@ export interface KeyRotation {
   /** Maximum number of log entries encrypted with one key version. */
   readonly operationsMax: number;
 }
-export const keyRotationCodec: wire.MessageCodec<KeyRotation> = wire.message({
-  isEnabled: wire.bool(1),
-  intervalSeconds: wire.uint(2),
-  operationsMax: wire.uint(3),
-});
+export const keyRotationCodec: wire.MessageCodec<KeyRotation> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeyRotation> = {
+      isEnabled: false,
+      intervalSeconds: 0,
+      operationsMax: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.isEnabled = reader.readBool(); break;
+        case 2: value.intervalSeconds = reader.readUint(); break;
+        case 3: value.operationsMax = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBool(1, value.isEnabled);
+    writer.writeUint(2, value.intervalSeconds);
+    writer.writeUint(3, value.operationsMax);
+  },
+);
 
 /**
  * The cluster's seal configuration. Contains no plaintext keys. A cluster can have several seals: fields 3 to 7 and 10
@@ -276,22 +507,61 @@ export interface SealConfiguration {
    */
   readonly encryptedNewRootKey: Uint8Array;
 }
-export const sealConfigurationCodec: wire.MessageCodec<SealConfiguration> = wire.message({
-  clusterId: wire.text(1),
-  version: wire.uint(2),
-  kind: wire.text(3),
-  shares: wire.uint(4),
-  threshold: wire.uint(5),
-  setId: wire.bytes(6),
-  wrappedRootKey: wire.bytes(7),
-  sealedKeyring: wire.bytes(8),
-  restoredInto: wire.text(9),
-  name: wire.text(10),
-  otherSeals: wire.repeatedEmbed(11, wrappedRootKeyCodec),
-  rotation: wire.embed(12, keyRotationCodec),
-  keyFromIndex: wire.uint(13),
-  encryptedNewRootKey: wire.bytes(14),
-});
+export const sealConfigurationCodec: wire.MessageCodec<SealConfiguration> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SealConfiguration> = {
+      clusterId: '',
+      version: 0,
+      kind: '',
+      shares: 0,
+      threshold: 0,
+      setId: wire.noBytes,
+      wrappedRootKey: wire.noBytes,
+      sealedKeyring: wire.noBytes,
+      restoredInto: '',
+      name: '',
+      otherSeals: [],
+      rotation: undefined,
+      keyFromIndex: 0,
+      encryptedNewRootKey: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.clusterId = reader.readText(); break;
+        case 2: value.version = reader.readUint(); break;
+        case 3: value.kind = reader.readText(); break;
+        case 4: value.shares = reader.readUint(); break;
+        case 5: value.threshold = reader.readUint(); break;
+        case 6: value.setId = reader.readBytes(); break;
+        case 7: value.wrappedRootKey = reader.readBytes(); break;
+        case 8: value.sealedKeyring = reader.readBytes(); break;
+        case 9: value.restoredInto = reader.readText(); break;
+        case 10: value.name = reader.readText(); break;
+        case 11: reader.readRepeatedMessage(value.otherSeals, wrappedRootKeyCodec); break;
+        case 12: value.rotation = reader.readMessage(keyRotationCodec); break;
+        case 13: value.keyFromIndex = reader.readUint(); break;
+        case 14: value.encryptedNewRootKey = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.clusterId);
+    writer.writeUint(2, value.version);
+    writer.writeText(3, value.kind);
+    writer.writeUint(4, value.shares);
+    writer.writeUint(5, value.threshold);
+    writer.writeBytes(6, value.setId);
+    writer.writeBytes(7, value.wrappedRootKey);
+    writer.writeBytes(8, value.sealedKeyring);
+    writer.writeText(9, value.restoredInto);
+    writer.writeText(10, value.name);
+    writer.writeRepeatedMessage(11, value.otherSeals, wrappedRootKeyCodec);
+    writer.writeMessage(12, value.rotation, keyRotationCodec);
+    writer.writeUint(13, value.keyFromIndex);
+    writer.writeBytes(14, value.encryptedNewRootKey);
+  },
+);
 
 /** A root key protected by envelope encryption with a cloud KMS. */
 export interface EnvelopedRootKey {
@@ -306,13 +576,34 @@ export interface EnvelopedRootKey {
   /** During a rewrap, encoded EnvelopedRootKey messages for other key versions. Each one is enough to unseal. */
   readonly additional: readonly Uint8Array[];
 }
-export const envelopedRootKeyCodec: wire.MessageCodec<EnvelopedRootKey> = wire.message({
-  keyId: wire.text(1),
-  encryptedKey: wire.bytes(2),
-  sealedRootKey: wire.bytes(3),
-  keyVersion: wire.text(4),
-  additional: wire.repeatedBytes(5),
-});
+export const envelopedRootKeyCodec: wire.MessageCodec<EnvelopedRootKey> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<EnvelopedRootKey> = {
+      keyId: '',
+      encryptedKey: wire.noBytes,
+      sealedRootKey: wire.noBytes,
+      keyVersion: '',
+      additional: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keyId = reader.readText(); break;
+        case 2: value.encryptedKey = reader.readBytes(); break;
+        case 3: value.sealedRootKey = reader.readBytes(); break;
+        case 4: value.keyVersion = reader.readText(); break;
+        case 5: reader.readRepeatedBytes(value.additional); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.keyId);
+    writer.writeBytes(2, value.encryptedKey);
+    writer.writeBytes(3, value.sealedRootKey);
+    writer.writeText(4, value.keyVersion);
+    writer.writeRepeatedBytes(5, value.additional);
+  },
+);
 
 /** The unencrypted header of a saved snapshot. */
 export interface SavedSnapshot {
@@ -347,39 +638,106 @@ export interface SavedSnapshot {
   /** Offset that turns `log_time_ms` into the timestamp in the log, if the cluster time was ever set back. */
   readonly timeOffsetMs: number;
 }
-export const savedSnapshotCodec: wire.MessageCodec<SavedSnapshot> = wire.message({
-  clusterId: wire.text(1),
-  snapshotId: wire.text(2),
-  index: wire.uint(3),
-  term: wire.uint(4),
-  logTimeMs: wire.uint(5),
-  savedMs: wire.uint(6),
-  bytes: wire.uint(7),
-  records: wire.uint(8),
-  factVersion: wire.uint(9),
-  program: wire.text(10),
-  node: wire.text(11),
-  seal: wire.bytes(12),
-  versionOffset: wire.uint(13),
-  timeOffsetMs: wire.uint(14),
-});
+export const savedSnapshotCodec: wire.MessageCodec<SavedSnapshot> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SavedSnapshot> = {
+      clusterId: '',
+      snapshotId: '',
+      index: 0,
+      term: 0,
+      logTimeMs: 0,
+      savedMs: 0,
+      bytes: 0,
+      records: 0,
+      factVersion: 0,
+      program: '',
+      node: '',
+      seal: wire.noBytes,
+      versionOffset: 0,
+      timeOffsetMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.clusterId = reader.readText(); break;
+        case 2: value.snapshotId = reader.readText(); break;
+        case 3: value.index = reader.readUint(); break;
+        case 4: value.term = reader.readUint(); break;
+        case 5: value.logTimeMs = reader.readUint(); break;
+        case 6: value.savedMs = reader.readUint(); break;
+        case 7: value.bytes = reader.readUint(); break;
+        case 8: value.records = reader.readUint(); break;
+        case 9: value.factVersion = reader.readUint(); break;
+        case 10: value.program = reader.readText(); break;
+        case 11: value.node = reader.readText(); break;
+        case 12: value.seal = reader.readBytes(); break;
+        case 13: value.versionOffset = reader.readUint(); break;
+        case 14: value.timeOffsetMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.clusterId);
+    writer.writeText(2, value.snapshotId);
+    writer.writeUint(3, value.index);
+    writer.writeUint(4, value.term);
+    writer.writeUint(5, value.logTimeMs);
+    writer.writeUint(6, value.savedMs);
+    writer.writeUint(7, value.bytes);
+    writer.writeUint(8, value.records);
+    writer.writeUint(9, value.factVersion);
+    writer.writeText(10, value.program);
+    writer.writeText(11, value.node);
+    writer.writeBytes(12, value.seal);
+    writer.writeUint(13, value.versionOffset);
+    writer.writeUint(14, value.timeOffsetMs);
+  },
+);
 
 export interface StateIdentity {
   readonly format: number;
   readonly clusterId: string;
 }
-export const stateIdentityCodec: wire.MessageCodec<StateIdentity> = wire.message({
-  format: wire.uint(1),
-  clusterId: wire.text(2),
-});
+export const stateIdentityCodec: wire.MessageCodec<StateIdentity> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StateIdentity> = {
+      format: 0,
+      clusterId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.format = reader.readUint(); break;
+        case 2: value.clusterId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.format);
+    writer.writeText(2, value.clusterId);
+  },
+);
 
 /** Index of the last entry applied to the state. */
 export interface AppliedIndex {
   readonly index: number;
 }
-export const appliedIndexCodec: wire.MessageCodec<AppliedIndex> = wire.message({
-  index: wire.uint(1),
-});
+export const appliedIndexCodec: wire.MessageCodec<AppliedIndex> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AppliedIndex> = {
+      index: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.index = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.index);
+  },
+);
 
 /** A stored copy of the log entry that holds the current seal configuration. */
 export interface ControlRecord {
@@ -388,10 +746,25 @@ export interface ControlRecord {
   /** An encoded ControlEntry. */
   readonly data: Uint8Array;
 }
-export const controlRecordCodec: wire.MessageCodec<ControlRecord> = wire.message({
-  index: wire.uint(1),
-  data: wire.bytes(2),
-});
+export const controlRecordCodec: wire.MessageCodec<ControlRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ControlRecord> = {
+      index: 0,
+      data: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.index = reader.readUint(); break;
+        case 2: value.data = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.index);
+    writer.writeBytes(2, value.data);
+  },
+);
 
 /** Metadata of the last installed Raft snapshot. */
 export interface InstalledSnapshot {
@@ -410,17 +783,46 @@ export interface InstalledSnapshot {
    */
   readonly roster: Uint8Array;
 }
-export const installedSnapshotCodec: wire.MessageCodec<InstalledSnapshot> = wire.message({
-  id: wire.text(1),
-  index: wire.uint(2),
-  term: wire.uint(3),
-  voters: wire.repeatedUint(4),
-  votersOutgoing: wire.repeatedUint(5),
-  learners: wire.repeatedUint(6),
-  learnersNext: wire.repeatedUint(7),
-  autoLeave: wire.bool(8),
-  roster: wire.bytes(9),
-});
+export const installedSnapshotCodec: wire.MessageCodec<InstalledSnapshot> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<InstalledSnapshot> = {
+      id: '',
+      index: 0,
+      term: 0,
+      voters: [],
+      votersOutgoing: [],
+      learners: [],
+      learnersNext: [],
+      autoLeave: false,
+      roster: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.index = reader.readUint(); break;
+        case 3: value.term = reader.readUint(); break;
+        case 4: reader.readRepeatedUint(value.voters); break;
+        case 5: reader.readRepeatedUint(value.votersOutgoing); break;
+        case 6: reader.readRepeatedUint(value.learners); break;
+        case 7: reader.readRepeatedUint(value.learnersNext); break;
+        case 8: value.autoLeave = reader.readBool(); break;
+        case 9: value.roster = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeUint(2, value.index);
+    writer.writeUint(3, value.term);
+    writer.writeRepeatedUint(4, value.voters);
+    writer.writeRepeatedUint(5, value.votersOutgoing);
+    writer.writeRepeatedUint(6, value.learners);
+    writer.writeRepeatedUint(7, value.learnersNext);
+    writer.writeBool(8, value.autoLeave);
+    writer.writeBytes(9, value.roster);
+  },
+);
 
 /** Details of the last restore from a saved snapshot. Absent if the state was never restored. */
 export interface Restored {
@@ -436,25 +838,65 @@ export interface Restored {
   /** See Restore. */
   readonly recoveries: Uint8Array | undefined;
 }
-export const restoredCodec: wire.MessageCodec<Restored> = wire.message({
-  index: wire.uint(1),
-  savedId: wire.text(2),
-  timeMs: wire.uint(3),
-  versionOffset: wire.uint(4),
-  timeOffsetMs: wire.uint(5),
-  containments: wire.optionalBytes(6),
-  recoveries: wire.optionalBytes(7),
-});
+export const restoredCodec: wire.MessageCodec<Restored> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Restored> = {
+      index: 0,
+      savedId: '',
+      timeMs: 0,
+      versionOffset: 0,
+      timeOffsetMs: 0,
+      containments: undefined,
+      recoveries: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.index = reader.readUint(); break;
+        case 2: value.savedId = reader.readText(); break;
+        case 3: value.timeMs = reader.readUint(); break;
+        case 4: value.versionOffset = reader.readUint(); break;
+        case 5: value.timeOffsetMs = reader.readUint(); break;
+        case 6: value.containments = reader.readBytes(); break;
+        case 7: value.recoveries = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.index);
+    writer.writeText(2, value.savedId);
+    writer.writeUint(3, value.timeMs);
+    writer.writeUint(4, value.versionOffset);
+    writer.writeUint(5, value.timeOffsetMs);
+    writer.writeOptionalBytes(6, value.containments);
+    writer.writeOptionalBytes(7, value.recoveries);
+  },
+);
 
 /** A keyed checksum of the whole state (every storage key, version and value) at the given log index. */
 export interface StateDigest {
   readonly digest: Uint8Array;
   readonly index: number;
 }
-export const stateDigestCodec: wire.MessageCodec<StateDigest> = wire.message({
-  digest: wire.bytes(1),
-  index: wire.uint(2),
-});
+export const stateDigestCodec: wire.MessageCodec<StateDigest> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StateDigest> = {
+      digest: wire.noBytes,
+      index: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.digest = reader.readBytes(); break;
+        case 2: value.index = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBytes(1, value.digest);
+    writer.writeUint(2, value.index);
+  },
+);
 
 export interface SnapshotHeader {
   readonly clusterId: string;
@@ -467,14 +909,37 @@ export interface SnapshotHeader {
   /** State digest (see StateDigest). Absent if the source node did not know its digest. */
   readonly digest: Uint8Array | undefined;
 }
-export const snapshotHeaderCodec: wire.MessageCodec<SnapshotHeader> = wire.message({
-  clusterId: wire.text(1),
-  applied: wire.uint(2),
-  controlIndex: wire.uint(3),
-  control: wire.optionalBytes(4),
-  restored: wire.embed(5, restoredCodec),
-  digest: wire.optionalBytes(6),
-});
+export const snapshotHeaderCodec: wire.MessageCodec<SnapshotHeader> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SnapshotHeader> = {
+      clusterId: '',
+      applied: 0,
+      controlIndex: 0,
+      control: undefined,
+      restored: undefined,
+      digest: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.clusterId = reader.readText(); break;
+        case 2: value.applied = reader.readUint(); break;
+        case 3: value.controlIndex = reader.readUint(); break;
+        case 4: value.control = reader.readBytes(); break;
+        case 5: value.restored = reader.readMessage(restoredCodec); break;
+        case 6: value.digest = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.clusterId);
+    writer.writeUint(2, value.applied);
+    writer.writeUint(3, value.controlIndex);
+    writer.writeOptionalBytes(4, value.control);
+    writer.writeMessage(5, value.restored, restoredCodec);
+    writer.writeOptionalBytes(6, value.digest);
+  },
+);
 
 /** The stored outcome of a request with an idempotency key, used to respond to retries. */
 export interface IdempotencyRecord {
@@ -491,21 +956,55 @@ export interface IdempotencyRecord {
   /** See `IdempotencyRequest.attempt_number`. */
   readonly attemptNumber: number | undefined;
 }
-export const idempotencyRecordCodec: wire.MessageCodec<IdempotencyRecord> = wire.message({
-  atMs: wire.uint(1),
-  results: wire.text(2),
-  reply: wire.optionalText(3),
-  isFromResult: wire.bool(4),
-  attemptNumber: wire.optionalUint(5),
-});
+export const idempotencyRecordCodec: wire.MessageCodec<IdempotencyRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IdempotencyRecord> = {
+      atMs: 0,
+      results: '',
+      reply: undefined,
+      isFromResult: false,
+      attemptNumber: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.atMs = reader.readUint(); break;
+        case 2: value.results = reader.readText(); break;
+        case 3: value.reply = reader.readText(); break;
+        case 4: value.isFromResult = reader.readBool(); break;
+        case 5: value.attemptNumber = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.atMs);
+    writer.writeText(2, value.results);
+    writer.writeOptionalText(3, value.reply);
+    writer.writeBool(4, value.isFromResult);
+    writer.writeOptionalUint(5, value.attemptNumber);
+  },
+);
 
 /** History of forced recoveries, oldest first. Stored in the system mount. */
 export interface Recoveries {
   readonly recoveries: readonly Recovery[];
 }
-export const recoveriesCodec: wire.MessageCodec<Recoveries> = wire.message({
-  recoveries: wire.repeatedEmbed(1, recoveryCodec),
-});
+export const recoveriesCodec: wire.MessageCodec<Recoveries> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Recoveries> = {
+      recoveries: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.recoveries, recoveryCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.recoveries, recoveryCodec);
+  },
+);
 
 /** The part of the log from one forced recovery to the next. */
 export interface Epoch {
@@ -514,10 +1013,25 @@ export interface Epoch {
   /** Index of the log entry that recorded the recovery. */
   readonly firstIndex: number;
 }
-export const epochCodec: wire.MessageCodec<Epoch> = wire.message({
-  id: wire.text(1),
-  firstIndex: wire.uint(2),
-});
+export const epochCodec: wire.MessageCodec<Epoch> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Epoch> = {
+      id: '',
+      firstIndex: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.firstIndex = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeUint(2, value.firstIndex);
+  },
+);
 
 /** State record of the last forced recovery from quorum loss. */
 export interface LastRecovery {
@@ -535,14 +1049,37 @@ export interface LastRecovery {
   /** The most recent epochs, oldest first. */
   readonly epochs: readonly Epoch[];
 }
-export const lastRecoveryCodec: wire.MessageCodec<LastRecovery> = wire.message({
-  index: wire.uint(1),
-  timeMs: wire.uint(2),
-  restoredIndex: wire.uint(3),
-  restoredMs: wire.uint(4),
-  isPromotion: wire.bool(5),
-  epochs: wire.repeatedEmbed(6, epochCodec),
-});
+export const lastRecoveryCodec: wire.MessageCodec<LastRecovery> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<LastRecovery> = {
+      index: 0,
+      timeMs: 0,
+      restoredIndex: 0,
+      restoredMs: 0,
+      isPromotion: false,
+      epochs: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.index = reader.readUint(); break;
+        case 2: value.timeMs = reader.readUint(); break;
+        case 3: value.restoredIndex = reader.readUint(); break;
+        case 4: value.restoredMs = reader.readUint(); break;
+        case 5: value.isPromotion = reader.readBool(); break;
+        case 6: reader.readRepeatedMessage(value.epochs, epochCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.index);
+    writer.writeUint(2, value.timeMs);
+    writer.writeUint(3, value.restoredIndex);
+    writer.writeUint(4, value.restoredMs);
+    writer.writeBool(5, value.isPromotion);
+    writer.writeRepeatedMessage(6, value.epochs, epochCodec);
+  },
+);
 
 /** One correction that set the cluster time back. */
 export interface TimeRewind {
@@ -552,11 +1089,28 @@ export interface TimeRewind {
   readonly fromMs: number;
   readonly toMs: number;
 }
-export const timeRewindCodec: wire.MessageCodec<TimeRewind> = wire.message({
-  version: wire.uint(1),
-  fromMs: wire.uint(2),
-  toMs: wire.uint(3),
-});
+export const timeRewindCodec: wire.MessageCodec<TimeRewind> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TimeRewind> = {
+      version: 0,
+      fromMs: 0,
+      toMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.version = reader.readUint(); break;
+        case 2: value.fromMs = reader.readUint(); break;
+        case 3: value.toMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.version);
+    writer.writeUint(2, value.fromMs);
+    writer.writeUint(3, value.toMs);
+  },
+);
 
 /** State record of the corrections of the cluster time. */
 export interface TimeRewinds {
@@ -565,10 +1119,25 @@ export interface TimeRewinds {
   /** Oldest first. */
   readonly rewinds: readonly TimeRewind[];
 }
-export const timeRewindsCodec: wire.MessageCodec<TimeRewinds> = wire.message({
-  offsetMs: wire.uint(1),
-  rewinds: wire.repeatedEmbed(2, timeRewindCodec),
-});
+export const timeRewindsCodec: wire.MessageCodec<TimeRewinds> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TimeRewinds> = {
+      offsetMs: 0,
+      rewinds: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.offsetMs = reader.readUint(); break;
+        case 2: reader.readRepeatedMessage(value.rewinds, timeRewindCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.offsetMs);
+    writer.writeRepeatedMessage(2, value.rewinds, timeRewindCodec);
+  },
+);
 
 /** A period without checkpoints: a shutdown, a suspend, the age of a restored snapshot, or a clock step. */
 export interface TimeGap {
@@ -576,10 +1145,25 @@ export interface TimeGap {
   /** How much longer the cluster must run until the gap counts as elapsed time. */
   readonly waitMs: number;
 }
-export const timeGapCodec: wire.MessageCodec<TimeGap> = wire.message({
-  lengthMs: wire.uint(1),
-  waitMs: wire.uint(2),
-});
+export const timeGapCodec: wire.MessageCodec<TimeGap> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TimeGap> = {
+      lengthMs: 0,
+      waitMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.lengthMs = reader.readUint(); break;
+        case 2: value.waitMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.lengthMs);
+    writer.writeUint(2, value.waitMs);
+  },
+);
 
 /** State record of the recent periods that the cluster did not see pass. */
 export interface TimeCheckpoint {
@@ -588,7 +1172,22 @@ export interface TimeCheckpoint {
   /** Oldest first. */
   readonly gaps: readonly TimeGap[];
 }
-export const timeCheckpointCodec: wire.MessageCodec<TimeCheckpoint> = wire.message({
-  atMs: wire.uint(1),
-  gaps: wire.repeatedEmbed(2, timeGapCodec),
-});
+export const timeCheckpointCodec: wire.MessageCodec<TimeCheckpoint> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TimeCheckpoint> = {
+      atMs: 0,
+      gaps: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.atMs = reader.readUint(); break;
+        case 2: reader.readRepeatedMessage(value.gaps, timeGapCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.atMs);
+    writer.writeRepeatedMessage(2, value.gaps, timeGapCodec);
+  },
+);

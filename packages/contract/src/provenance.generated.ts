@@ -15,17 +15,49 @@ export interface Link {
    */
   readonly series: string;
 }
-export const linkCodec: wire.MessageCodec<Link> = wire.message({
-  principal: wire.text(1),
-  timeMs: wire.uint(2),
-  isHandedOver: wire.bool(3),
-  series: wire.text(4),
-});
+export const linkCodec: wire.MessageCodec<Link> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Link> = {
+      principal: '',
+      timeMs: 0,
+      isHandedOver: false,
+      series: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.principal = reader.readText(); break;
+        case 2: value.timeMs = reader.readUint(); break;
+        case 3: value.isHandedOver = reader.readBool(); break;
+        case 4: value.series = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.principal);
+    writer.writeUint(2, value.timeMs);
+    writer.writeBool(3, value.isHandedOver);
+    writer.writeText(4, value.series);
+  },
+);
 
 /** The links that an SVID or an identity token carries. */
 export interface Provenance {
   readonly links: readonly Link[];
 }
-export const provenanceCodec: wire.MessageCodec<Provenance> = wire.message({
-  links: wire.repeatedEmbed(1, linkCodec),
-});
+export const provenanceCodec: wire.MessageCodec<Provenance> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Provenance> = {
+      links: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.links, linkCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.links, linkCodec);
+  },
+);

@@ -17,15 +17,46 @@ export interface StoredTokenSettings {
   /** Whether the token is bound to the IP address that requested it. */
   readonly bindsToAddress: boolean;
 }
-export const storedTokenSettingsCodec: wire.MessageCodec<StoredTokenSettings> = wire.message({
-  policies: wire.repeatedText(1),
-  ttlSeconds: wire.uint(2),
-  maxTtlSeconds: wire.uint(3),
-  explicitMaxTtlSeconds: wire.uint(4),
-  periodSeconds: wire.uint(5),
-  numUses: wire.uint(6),
-  boundCidrs: wire.repeatedText(7),
-  noDefaultPolicy: wire.bool(8),
-  kind: wire.text(9),
-  bindsToAddress: wire.bool(10),
-});
+export const storedTokenSettingsCodec: wire.MessageCodec<StoredTokenSettings> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredTokenSettings> = {
+      policies: [],
+      ttlSeconds: 0,
+      maxTtlSeconds: 0,
+      explicitMaxTtlSeconds: 0,
+      periodSeconds: 0,
+      numUses: 0,
+      boundCidrs: [],
+      noDefaultPolicy: false,
+      kind: '',
+      bindsToAddress: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.policies); break;
+        case 2: value.ttlSeconds = reader.readUint(); break;
+        case 3: value.maxTtlSeconds = reader.readUint(); break;
+        case 4: value.explicitMaxTtlSeconds = reader.readUint(); break;
+        case 5: value.periodSeconds = reader.readUint(); break;
+        case 6: value.numUses = reader.readUint(); break;
+        case 7: reader.readRepeatedText(value.boundCidrs); break;
+        case 8: value.noDefaultPolicy = reader.readBool(); break;
+        case 9: value.kind = reader.readText(); break;
+        case 10: value.bindsToAddress = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.policies);
+    writer.writeUint(2, value.ttlSeconds);
+    writer.writeUint(3, value.maxTtlSeconds);
+    writer.writeUint(4, value.explicitMaxTtlSeconds);
+    writer.writeUint(5, value.periodSeconds);
+    writer.writeUint(6, value.numUses);
+    writer.writeRepeatedText(7, value.boundCidrs);
+    writer.writeBool(8, value.noDefaultPolicy);
+    writer.writeText(9, value.kind);
+    writer.writeBool(10, value.bindsToAddress);
+  },
+);

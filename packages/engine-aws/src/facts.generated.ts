@@ -6,10 +6,25 @@ export interface AccessKey {
   readonly id: string;
   readonly secret: Secret;
 }
-export const accessKeyCodec: wire.MessageCodec<AccessKey> = wire.message({
-  id: wire.text(1),
-  secret: wire.secretBytes(2),
-});
+export const accessKeyCodec: wire.MessageCodec<AccessKey> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AccessKey> = {
+      id: '',
+      secret: wire.createEmptySecret(),
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.secret = reader.readSecret(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeSecret(2, value.secret);
+  },
+);
 
 /** An unfinished rotation. */
 export interface Rotation {
@@ -27,15 +42,40 @@ export interface Rotation {
   /** The mount's endpoints at the start. The new key is never sent to others. */
   readonly endpoints: string;
 }
-export const rotationCodec: wire.MessageCodec<Rotation> = wire.message({
-  attempt: wire.text(1),
-  startedMs: wire.uint(2),
-  knownKeyIds: wire.repeatedText(3),
-  next: wire.embed(4, accessKeyCodec),
-  deletesOldKeys: wire.bool(5),
-  isActivated: wire.bool(6),
-  endpoints: wire.text(7),
-});
+export const rotationCodec: wire.MessageCodec<Rotation> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Rotation> = {
+      attempt: '',
+      startedMs: 0,
+      knownKeyIds: [],
+      next: undefined,
+      deletesOldKeys: false,
+      isActivated: false,
+      endpoints: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.attempt = reader.readText(); break;
+        case 2: value.startedMs = reader.readUint(); break;
+        case 3: reader.readRepeatedText(value.knownKeyIds); break;
+        case 4: value.next = reader.readMessage(accessKeyCodec); break;
+        case 5: value.deletesOldKeys = reader.readBool(); break;
+        case 6: value.isActivated = reader.readBool(); break;
+        case 7: value.endpoints = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.attempt);
+    writer.writeUint(2, value.startedMs);
+    writer.writeRepeatedText(3, value.knownKeyIds);
+    writer.writeMessage(4, value.next, accessKeyCodec);
+    writer.writeBool(5, value.deletesOldKeys);
+    writer.writeBool(6, value.isActivated);
+    writer.writeText(7, value.endpoints);
+  },
+);
 
 /** The access keys of one IAM user: the mount's own, or that of a static role. */
 export interface UserKeys {
@@ -47,12 +87,31 @@ export interface UserKeys {
   /** The time at which a static role's period began, in milliseconds since the Unix epoch. */
   readonly rotatedMs: number;
 }
-export const userKeysCodec: wire.MessageCodec<UserKeys> = wire.message({
-  current: wire.embed(1, accessKeyCodec),
-  previousId: wire.text(2),
-  rotation: wire.embed(3, rotationCodec),
-  rotatedMs: wire.uint(4),
-});
+export const userKeysCodec: wire.MessageCodec<UserKeys> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UserKeys> = {
+      current: undefined,
+      previousId: '',
+      rotation: undefined,
+      rotatedMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.current = reader.readMessage(accessKeyCodec); break;
+        case 2: value.previousId = reader.readText(); break;
+        case 3: value.rotation = reader.readMessage(rotationCodec); break;
+        case 4: value.rotatedMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.current, accessKeyCodec);
+    writer.writeText(2, value.previousId);
+    writer.writeMessage(3, value.rotation, rotationCodec);
+    writer.writeUint(4, value.rotatedMs);
+  },
+);
 
 export interface RootConfig {
   readonly keys: UserKeys | undefined;
@@ -67,35 +126,92 @@ export interface RootConfig {
   /** The `access_key` that an operator last wrote. It differs from the current key after a rotation. */
   readonly writtenKeyId: string;
 }
-export const rootConfigCodec: wire.MessageCodec<RootConfig> = wire.message({
-  keys: wire.embed(1, userKeysCodec),
-  region: wire.text(2),
-  iamEndpoint: wire.text(3),
-  stsEndpoint: wire.text(4),
-  stsRegion: wire.text(5),
-  attemptsMax: wire.uint(6),
-  usernameTemplate: wire.text(7),
-  writtenKeyId: wire.text(8),
-});
+export const rootConfigCodec: wire.MessageCodec<RootConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RootConfig> = {
+      keys: undefined,
+      region: '',
+      iamEndpoint: '',
+      stsEndpoint: '',
+      stsRegion: '',
+      attemptsMax: 0,
+      usernameTemplate: '',
+      writtenKeyId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keys = reader.readMessage(userKeysCodec); break;
+        case 2: value.region = reader.readText(); break;
+        case 3: value.iamEndpoint = reader.readText(); break;
+        case 4: value.stsEndpoint = reader.readText(); break;
+        case 5: value.stsRegion = reader.readText(); break;
+        case 6: value.attemptsMax = reader.readUint(); break;
+        case 7: value.usernameTemplate = reader.readText(); break;
+        case 8: value.writtenKeyId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.keys, userKeysCodec);
+    writer.writeText(2, value.region);
+    writer.writeText(3, value.iamEndpoint);
+    writer.writeText(4, value.stsEndpoint);
+    writer.writeText(5, value.stsRegion);
+    writer.writeUint(6, value.attemptsMax);
+    writer.writeText(7, value.usernameTemplate);
+    writer.writeText(8, value.writtenKeyId);
+  },
+);
 
 /** The lifetime of IAM users. A value of 0 selects the mount's setting. */
 export interface LeaseConfig {
   readonly ttlSeconds: number;
   readonly maxTtlSeconds: number;
 }
-export const leaseConfigCodec: wire.MessageCodec<LeaseConfig> = wire.message({
-  ttlSeconds: wire.uint(1),
-  maxTtlSeconds: wire.uint(2),
-});
+export const leaseConfigCodec: wire.MessageCodec<LeaseConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<LeaseConfig> = {
+      ttlSeconds: 0,
+      maxTtlSeconds: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.ttlSeconds = reader.readUint(); break;
+        case 2: value.maxTtlSeconds = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.ttlSeconds);
+    writer.writeUint(2, value.maxTtlSeconds);
+  },
+);
 
 export interface Tag {
   readonly key: string;
   readonly value: string;
 }
-export const tagCodec: wire.MessageCodec<Tag> = wire.message({
-  key: wire.text(1),
-  value: wire.text(2),
-});
+export const tagCodec: wire.MessageCodec<Tag> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Tag> = {
+      key: '',
+      value: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.value = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeText(2, value.value);
+  },
+);
 
 export interface Role {
   readonly name: string;
@@ -118,30 +234,84 @@ export interface Role {
    */
   readonly isLegacy: boolean;
 }
-export const roleCodec: wire.MessageCodec<Role> = wire.message({
-  name: wire.text(1),
-  credentialType: wire.text(2),
-  policyArns: wire.repeatedText(3),
-  policyDocument: wire.text(4),
-  iamGroups: wire.repeatedText(5),
-  iamTags: wire.repeatedEmbed(6, tagCodec),
-  userPath: wire.text(7),
-  permissionsBoundaryArn: wire.text(8),
-  roleArns: wire.repeatedText(9),
-  defaultStsTtlSeconds: wire.uint(10),
-  maxStsTtlSeconds: wire.uint(11),
-  sessionTags: wire.repeatedEmbed(12, tagCodec),
-  externalId: wire.text(13),
-  setsSourceIdentity: wire.bool(14),
-  isLegacy: wire.bool(15),
-});
+export const roleCodec: wire.MessageCodec<Role> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Role> = {
+      name: '',
+      credentialType: '',
+      policyArns: [],
+      policyDocument: '',
+      iamGroups: [],
+      iamTags: [],
+      userPath: '',
+      permissionsBoundaryArn: '',
+      roleArns: [],
+      defaultStsTtlSeconds: 0,
+      maxStsTtlSeconds: 0,
+      sessionTags: [],
+      externalId: '',
+      setsSourceIdentity: false,
+      isLegacy: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.credentialType = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.policyArns); break;
+        case 4: value.policyDocument = reader.readText(); break;
+        case 5: reader.readRepeatedText(value.iamGroups); break;
+        case 6: reader.readRepeatedMessage(value.iamTags, tagCodec); break;
+        case 7: value.userPath = reader.readText(); break;
+        case 8: value.permissionsBoundaryArn = reader.readText(); break;
+        case 9: reader.readRepeatedText(value.roleArns); break;
+        case 10: value.defaultStsTtlSeconds = reader.readUint(); break;
+        case 11: value.maxStsTtlSeconds = reader.readUint(); break;
+        case 12: reader.readRepeatedMessage(value.sessionTags, tagCodec); break;
+        case 13: value.externalId = reader.readText(); break;
+        case 14: value.setsSourceIdentity = reader.readBool(); break;
+        case 15: value.isLegacy = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.credentialType);
+    writer.writeRepeatedText(3, value.policyArns);
+    writer.writeText(4, value.policyDocument);
+    writer.writeRepeatedText(5, value.iamGroups);
+    writer.writeRepeatedMessage(6, value.iamTags, tagCodec);
+    writer.writeText(7, value.userPath);
+    writer.writeText(8, value.permissionsBoundaryArn);
+    writer.writeRepeatedText(9, value.roleArns);
+    writer.writeUint(10, value.defaultStsTtlSeconds);
+    writer.writeUint(11, value.maxStsTtlSeconds);
+    writer.writeRepeatedMessage(12, value.sessionTags, tagCodec);
+    writer.writeText(13, value.externalId);
+    writer.writeBool(14, value.setsSourceIdentity);
+    writer.writeBool(15, value.isLegacy);
+  },
+);
 
 export interface RoleDeleted {
   readonly name: string;
 }
-export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RoleDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export interface StaticRole {
   readonly name: string;
@@ -151,30 +321,79 @@ export interface StaticRole {
   readonly rotationPeriodSeconds: number;
   readonly keys: UserKeys | undefined;
 }
-export const staticRoleCodec: wire.MessageCodec<StaticRole> = wire.message({
-  name: wire.text(1),
-  username: wire.text(2),
-  userId: wire.text(3),
-  rotationPeriodSeconds: wire.uint(4),
-  keys: wire.embed(5, userKeysCodec),
-});
+export const staticRoleCodec: wire.MessageCodec<StaticRole> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StaticRole> = {
+      name: '',
+      username: '',
+      userId: '',
+      rotationPeriodSeconds: 0,
+      keys: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.username = reader.readText(); break;
+        case 3: value.userId = reader.readText(); break;
+        case 4: value.rotationPeriodSeconds = reader.readUint(); break;
+        case 5: value.keys = reader.readMessage(userKeysCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.username);
+    writer.writeText(3, value.userId);
+    writer.writeUint(4, value.rotationPeriodSeconds);
+    writer.writeMessage(5, value.keys, userKeysCodec);
+  },
+);
 
 export interface StaticRoleDeleted {
   readonly name: string;
 }
-export const staticRoleDeletedCodec: wire.MessageCodec<StaticRoleDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const staticRoleDeletedCodec: wire.MessageCodec<StaticRoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StaticRoleDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export interface KeysChanged {
   /** Empty for the mount's own keys. */
   readonly staticRole: string;
   readonly keys: UserKeys | undefined;
 }
-export const keysChangedCodec: wire.MessageCodec<KeysChanged> = wire.message({
-  staticRole: wire.text(1),
-  keys: wire.embed(2, userKeysCodec),
-});
+export const keysChangedCodec: wire.MessageCodec<KeysChanged> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeysChanged> = {
+      staticRole: '',
+      keys: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.staticRole = reader.readText(); break;
+        case 2: value.keys = reader.readMessage(userKeysCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.staticRole);
+    writer.writeMessage(2, value.keys, userKeysCodec);
+  },
+);
 
 /** Stores the new key of a rotation, unless another attempt has started. */
 export interface KeyCreated {
@@ -183,11 +402,28 @@ export interface KeyCreated {
   readonly attempt: string;
   readonly key: AccessKey | undefined;
 }
-export const keyCreatedCodec: wire.MessageCodec<KeyCreated> = wire.message({
-  staticRole: wire.text(1),
-  attempt: wire.text(2),
-  key: wire.embed(3, accessKeyCodec),
-});
+export const keyCreatedCodec: wire.MessageCodec<KeyCreated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeyCreated> = {
+      staticRole: '',
+      attempt: '',
+      key: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.staticRole = reader.readText(); break;
+        case 2: value.attempt = reader.readText(); break;
+        case 3: value.key = reader.readMessage(accessKeyCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.staticRole);
+    writer.writeText(2, value.attempt);
+    writer.writeMessage(3, value.key, accessKeyCodec);
+  },
+);
 
 /**
  * Sets the secret for the tags in usernames, unless the mount has one, and schedules the scan for users without a
@@ -196,40 +432,105 @@ export const keyCreatedCodec: wire.MessageCodec<KeyCreated> = wire.message({
 export interface TagSecretGenerated {
   readonly secret: Secret;
 }
-export const tagSecretGeneratedCodec: wire.MessageCodec<TagSecretGenerated> = wire.message({
-  secret: wire.secretBytes(1),
-});
+export const tagSecretGeneratedCodec: wire.MessageCodec<TagSecretGenerated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TagSecretGenerated> = {
+      secret: wire.createEmptySecret(),
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.secret = reader.readSecret(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeSecret(1, value.secret);
+  },
+);
 
 export interface UserLeased {
   readonly username: string;
 }
-export const userLeasedCodec: wire.MessageCodec<UserLeased> = wire.message({
-  username: wire.text(1),
-});
+export const userLeasedCodec: wire.MessageCodec<UserLeased> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UserLeased> = {
+      username: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.username = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.username);
+  },
+);
 
 export interface UserDeleted {
   readonly username: string;
   /** If not 0, the time at which the user is deleted again, because a delayed request may still create it. */
   readonly repeatAtMs: number;
 }
-export const userDeletedCodec: wire.MessageCodec<UserDeleted> = wire.message({
-  username: wire.text(1),
-  repeatAtMs: wire.uint(2),
-});
+export const userDeletedCodec: wire.MessageCodec<UserDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UserDeleted> = {
+      username: '',
+      repeatAtMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.username = reader.readText(); break;
+        case 2: value.repeatAtMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.username);
+    writer.writeUint(2, value.repeatAtMs);
+  },
+);
 
 /** Schedules the next scan. */
 export interface OrphanScanStarted {
 }
-export const orphanScanStartedCodec: wire.MessageCodec<OrphanScanStarted> = wire.message({
-});
+export const orphanScanStartedCodec: wire.MessageCodec<OrphanScanStarted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OrphanScanStarted> = {
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        default: reader.skipField();
+      }
+    return value;
+  },
+  () => {
+  },
+);
 
 /** Changes no state. Once it is applied, the node has every lease that was recorded before IAM listed these users. */
 export interface OrphansFound {
   readonly usernames: readonly string[];
 }
-export const orphansFoundCodec: wire.MessageCodec<OrphansFound> = wire.message({
-  usernames: wire.repeatedText(1),
-});
+export const orphansFoundCodec: wire.MessageCodec<OrphansFound> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OrphansFound> = {
+      usernames: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.usernames); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.usernames);
+  },
+);
 
 /** Stores a lease or static role of a source Vault until the mount's take-over. */
 export interface EntryStaged {
@@ -237,10 +538,25 @@ export interface EntryStaged {
   /** JSON. An empty value deletes the entry. */
   readonly value: Secret;
 }
-export const entryStagedCodec: wire.MessageCodec<EntryStaged> = wire.message({
-  key: wire.text(1),
-  value: wire.secretBytes(2),
-});
+export const entryStagedCodec: wire.MessageCodec<EntryStaged> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<EntryStaged> = {
+      key: '',
+      value: wire.createEmptySecret(),
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.value = reader.readSecret(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeSecret(2, value.value);
+  },
+);
 
 export type AwssecretsFact =
   | ({ readonly type: 'rootConfigWritten' } & RootConfig)
@@ -257,7 +573,7 @@ export type AwssecretsFact =
   | ({ readonly type: 'orphanScanStarted' } & OrphanScanStarted)
   | ({ readonly type: 'orphansFound' } & OrphansFound)
   | ({ readonly type: 'entryStaged' } & EntryStaged);
-export const awssecretsFacts: wire.Codec<AwssecretsFact> = wire.createFactCodec({
+export const awssecretsFacts: wire.Codec<AwssecretsFact> = /* @__PURE__ */ wire.createFactCodec({
   rootConfigWritten: [1, rootConfigCodec],
   leaseConfigWritten: [2, leaseConfigCodec],
   roleWritten: [3, roleCodec],
@@ -283,8 +599,25 @@ export interface LeasedCredential {
   /** The lifetime of the session, which a revocation cannot shorten. */
   readonly sessionSeconds: number;
 }
-export const leasedCredentialCodec: wire.MessageCodec<LeasedCredential> = wire.message({
-  username: wire.text(1),
-  sessionName: wire.text(2),
-  sessionSeconds: wire.uint(3),
-});
+export const leasedCredentialCodec: wire.MessageCodec<LeasedCredential> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<LeasedCredential> = {
+      username: '',
+      sessionName: '',
+      sessionSeconds: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.username = reader.readText(); break;
+        case 2: value.sessionName = reader.readText(); break;
+        case 3: value.sessionSeconds = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.username);
+    writer.writeText(2, value.sessionName);
+    writer.writeUint(3, value.sessionSeconds);
+  },
+);

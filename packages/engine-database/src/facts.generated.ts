@@ -32,25 +32,70 @@ export interface Connection {
    */
   readonly staticRole: string;
 }
-export const connectionCodec: wire.MessageCodec<Connection> = wire.message({
-  name: wire.text(1),
-  pluginName: wire.text(2),
-  pluginVersion: wire.text(3),
-  details: wire.text(4),
-  password: wire.optionalBytes(5),
-  allowedRoles: wire.repeatedText(6),
-  rootRotationStatements: wire.repeatedText(7),
-  passwordPolicy: wire.text(8),
-  resets: wire.uint(9),
-  nextPassword: wire.optionalBytes(10),
-  rotationPeriodSeconds: wire.uint(11),
-  rotationSchedule: wire.text(12),
-  rotationWindowSeconds: wire.uint(13),
-  isRotationDisabled: wire.bool(14),
-  rotateAtMs: wire.uint(15),
-  isRotatedBySource: wire.bool(16),
-  staticRole: wire.text(17),
-});
+export const connectionCodec: wire.MessageCodec<Connection> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Connection> = {
+      name: '',
+      pluginName: '',
+      pluginVersion: '',
+      details: '',
+      password: undefined,
+      allowedRoles: [],
+      rootRotationStatements: [],
+      passwordPolicy: '',
+      resets: 0,
+      nextPassword: undefined,
+      rotationPeriodSeconds: 0,
+      rotationSchedule: '',
+      rotationWindowSeconds: 0,
+      isRotationDisabled: false,
+      rotateAtMs: 0,
+      isRotatedBySource: false,
+      staticRole: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.pluginName = reader.readText(); break;
+        case 3: value.pluginVersion = reader.readText(); break;
+        case 4: value.details = reader.readText(); break;
+        case 5: value.password = reader.readBytes(); break;
+        case 6: reader.readRepeatedText(value.allowedRoles); break;
+        case 7: reader.readRepeatedText(value.rootRotationStatements); break;
+        case 8: value.passwordPolicy = reader.readText(); break;
+        case 9: value.resets = reader.readUint(); break;
+        case 10: value.nextPassword = reader.readBytes(); break;
+        case 11: value.rotationPeriodSeconds = reader.readUint(); break;
+        case 12: value.rotationSchedule = reader.readText(); break;
+        case 13: value.rotationWindowSeconds = reader.readUint(); break;
+        case 14: value.isRotationDisabled = reader.readBool(); break;
+        case 15: value.rotateAtMs = reader.readUint(); break;
+        case 16: value.isRotatedBySource = reader.readBool(); break;
+        case 17: value.staticRole = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.pluginName);
+    writer.writeText(3, value.pluginVersion);
+    writer.writeText(4, value.details);
+    writer.writeOptionalBytes(5, value.password);
+    writer.writeRepeatedText(6, value.allowedRoles);
+    writer.writeRepeatedText(7, value.rootRotationStatements);
+    writer.writeText(8, value.passwordPolicy);
+    writer.writeUint(9, value.resets);
+    writer.writeOptionalBytes(10, value.nextPassword);
+    writer.writeUint(11, value.rotationPeriodSeconds);
+    writer.writeText(12, value.rotationSchedule);
+    writer.writeUint(13, value.rotationWindowSeconds);
+    writer.writeBool(14, value.isRotationDisabled);
+    writer.writeUint(15, value.rotateAtMs);
+    writer.writeBool(16, value.isRotatedBySource);
+    writer.writeText(17, value.staticRole);
+  },
+);
 
 export interface ConnectionDeleted {
   readonly name: string;
@@ -60,28 +105,71 @@ export interface ConnectionDeleted {
    */
   readonly retainUntilMs: number;
 }
-export const connectionDeletedCodec: wire.MessageCodec<ConnectionDeleted> = wire.message({
-  name: wire.text(1),
-  retainUntilMs: wire.uint(2),
-});
+export const connectionDeletedCodec: wire.MessageCodec<ConnectionDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ConnectionDeleted> = {
+      name: '',
+      retainUntilMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.retainUntilMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeUint(2, value.retainUntilMs);
+  },
+);
 
 /** Makes every node reconnect to the database. */
 export interface ConnectionReset {
   readonly name: string;
 }
-export const connectionResetCodec: wire.MessageCodec<ConnectionReset> = wire.message({
-  name: wire.text(1),
-});
+export const connectionResetCodec: wire.MessageCodec<ConnectionReset> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ConnectionReset> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Records a new root password before it is set in the database. */
 export interface RootPasswordGenerated {
   readonly connection: string;
   readonly password: Uint8Array;
 }
-export const rootPasswordGeneratedCodec: wire.MessageCodec<RootPasswordGenerated> = wire.message({
-  connection: wire.text(1),
-  password: wire.bytes(2),
-});
+export const rootPasswordGeneratedCodec: wire.MessageCodec<RootPasswordGenerated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RootPasswordGenerated> = {
+      connection: '',
+      password: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.connection = reader.readText(); break;
+        case 2: value.password = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.connection);
+    writer.writeBytes(2, value.password);
+  },
+);
 
 /** Completes a root rotation: the database now accepts only the new password. */
 export interface RootPasswordChanged {
@@ -89,20 +177,52 @@ export interface RootPasswordChanged {
   readonly password: Uint8Array;
   readonly rotateAtMs: number;
 }
-export const rootPasswordChangedCodec: wire.MessageCodec<RootPasswordChanged> = wire.message({
-  connection: wire.text(1),
-  password: wire.bytes(2),
-  rotateAtMs: wire.uint(3),
-});
+export const rootPasswordChangedCodec: wire.MessageCodec<RootPasswordChanged> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RootPasswordChanged> = {
+      connection: '',
+      password: wire.noBytes,
+      rotateAtMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.connection = reader.readText(); break;
+        case 2: value.password = reader.readBytes(); break;
+        case 3: value.rotateAtMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.connection);
+    writer.writeBytes(2, value.password);
+    writer.writeUint(3, value.rotateAtMs);
+  },
+);
 
 export interface Setting {
   readonly name: string;
   readonly value: string;
 }
-export const settingCodec: wire.MessageCodec<Setting> = wire.message({
-  name: wire.text(1),
-  value: wire.text(2),
-});
+export const settingCodec: wire.MessageCodec<Setting> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Setting> = {
+      name: '',
+      value: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.value = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.value);
+  },
+);
 
 /** Defines how dynamic accounts are created, renewed and dropped. */
 export interface Role {
@@ -118,25 +238,69 @@ export interface Role {
   readonly credentialType: string;
   readonly credentialConfig: readonly Setting[];
 }
-export const roleCodec: wire.MessageCodec<Role> = wire.message({
-  name: wire.text(1),
-  connection: wire.text(2),
-  creationStatements: wire.repeatedText(3),
-  revocationStatements: wire.repeatedText(4),
-  rollbackStatements: wire.repeatedText(5),
-  renewStatements: wire.repeatedText(6),
-  defaultTtlSeconds: wire.uint(7),
-  maxTtlSeconds: wire.uint(8),
-  credentialType: wire.text(9),
-  credentialConfig: wire.repeatedEmbed(10, settingCodec),
-});
+export const roleCodec: wire.MessageCodec<Role> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Role> = {
+      name: '',
+      connection: '',
+      creationStatements: [],
+      revocationStatements: [],
+      rollbackStatements: [],
+      renewStatements: [],
+      defaultTtlSeconds: 0,
+      maxTtlSeconds: 0,
+      credentialType: '',
+      credentialConfig: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.connection = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.creationStatements); break;
+        case 4: reader.readRepeatedText(value.revocationStatements); break;
+        case 5: reader.readRepeatedText(value.rollbackStatements); break;
+        case 6: reader.readRepeatedText(value.renewStatements); break;
+        case 7: value.defaultTtlSeconds = reader.readUint(); break;
+        case 8: value.maxTtlSeconds = reader.readUint(); break;
+        case 9: value.credentialType = reader.readText(); break;
+        case 10: reader.readRepeatedMessage(value.credentialConfig, settingCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.connection);
+    writer.writeRepeatedText(3, value.creationStatements);
+    writer.writeRepeatedText(4, value.revocationStatements);
+    writer.writeRepeatedText(5, value.rollbackStatements);
+    writer.writeRepeatedText(6, value.renewStatements);
+    writer.writeUint(7, value.defaultTtlSeconds);
+    writer.writeUint(8, value.maxTtlSeconds);
+    writer.writeText(9, value.credentialType);
+    writer.writeRepeatedMessage(10, value.credentialConfig, settingCodec);
+  },
+);
 
 export interface RoleDeleted {
   readonly name: string;
 }
-export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RoleDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export interface StaticCredential {
   /** Sequence number of the rotation that created this credential. */
@@ -147,12 +311,31 @@ export interface StaticCredential {
   /** Time at which the credential became active or, if it is still pending, was generated. */
   readonly sinceMs: number;
 }
-export const staticCredentialCodec: wire.MessageCodec<StaticCredential> = wire.message({
-  rotation: wire.uint(1),
-  username: wire.text(2),
-  secret: wire.bytes(3),
-  sinceMs: wire.uint(4),
-});
+export const staticCredentialCodec: wire.MessageCodec<StaticCredential> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StaticCredential> = {
+      rotation: 0,
+      username: '',
+      secret: wire.noBytes,
+      sinceMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.rotation = reader.readUint(); break;
+        case 2: value.username = reader.readText(); break;
+        case 3: value.secret = reader.readBytes(); break;
+        case 4: value.sinceMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.rotation);
+    writer.writeText(2, value.username);
+    writer.writeBytes(3, value.secret);
+    writer.writeUint(4, value.sinceMs);
+  },
+);
 
 /** A permanent account whose credential is rotated. */
 export interface StaticRole {
@@ -182,42 +365,111 @@ export interface StaticRole {
   /** True while the source Vault of an import may rotate the credential. This cluster must not rotate it. */
   readonly isRotatedBySource: boolean;
 }
-export const staticRoleCodec: wire.MessageCodec<StaticRole> = wire.message({
-  name: wire.text(1),
-  connection: wire.text(2),
-  username: wire.text(3),
-  rotationPeriodSeconds: wire.uint(4),
-  rotationStatements: wire.repeatedText(5),
-  credentialType: wire.text(6),
-  credentialConfig: wire.repeatedEmbed(7, settingCodec),
-  current: wire.embed(8, staticCredentialCodec),
-  next: wire.embed(9, staticCredentialCodec),
-  rotateAtMs: wire.uint(10),
-  rotationSchedule: wire.text(11),
-  rotationWindowSeconds: wire.uint(12),
-  secondUsername: wire.text(13),
-  isRotatedBySource: wire.bool(14),
-});
+export const staticRoleCodec: wire.MessageCodec<StaticRole> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StaticRole> = {
+      name: '',
+      connection: '',
+      username: '',
+      rotationPeriodSeconds: 0,
+      rotationStatements: [],
+      credentialType: '',
+      credentialConfig: [],
+      current: undefined,
+      next: undefined,
+      rotateAtMs: 0,
+      rotationSchedule: '',
+      rotationWindowSeconds: 0,
+      secondUsername: '',
+      isRotatedBySource: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.connection = reader.readText(); break;
+        case 3: value.username = reader.readText(); break;
+        case 4: value.rotationPeriodSeconds = reader.readUint(); break;
+        case 5: reader.readRepeatedText(value.rotationStatements); break;
+        case 6: value.credentialType = reader.readText(); break;
+        case 7: reader.readRepeatedMessage(value.credentialConfig, settingCodec); break;
+        case 8: value.current = reader.readMessage(staticCredentialCodec); break;
+        case 9: value.next = reader.readMessage(staticCredentialCodec); break;
+        case 10: value.rotateAtMs = reader.readUint(); break;
+        case 11: value.rotationSchedule = reader.readText(); break;
+        case 12: value.rotationWindowSeconds = reader.readUint(); break;
+        case 13: value.secondUsername = reader.readText(); break;
+        case 14: value.isRotatedBySource = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.connection);
+    writer.writeText(3, value.username);
+    writer.writeUint(4, value.rotationPeriodSeconds);
+    writer.writeRepeatedText(5, value.rotationStatements);
+    writer.writeText(6, value.credentialType);
+    writer.writeRepeatedMessage(7, value.credentialConfig, settingCodec);
+    writer.writeMessage(8, value.current, staticCredentialCodec);
+    writer.writeMessage(9, value.next, staticCredentialCodec);
+    writer.writeUint(10, value.rotateAtMs);
+    writer.writeText(11, value.rotationSchedule);
+    writer.writeUint(12, value.rotationWindowSeconds);
+    writer.writeText(13, value.secondUsername);
+    writer.writeBool(14, value.isRotatedBySource);
+  },
+);
 
 export interface StaticRoleDeleted {
   readonly name: string;
   /** True if the database rejected the role's first password, so that its connection must discard it too. */
   readonly isRejected: boolean;
 }
-export const staticRoleDeletedCodec: wire.MessageCodec<StaticRoleDeleted> = wire.message({
-  name: wire.text(1),
-  isRejected: wire.bool(2),
-});
+export const staticRoleDeletedCodec: wire.MessageCodec<StaticRoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StaticRoleDeleted> = {
+      name: '',
+      isRejected: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.isRejected = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeBool(2, value.isRejected);
+  },
+);
 
 /** Records a new static credential before it is set in the database. */
 export interface StaticCredentialGenerated {
   readonly role: string;
   readonly credential: StaticCredential | undefined;
 }
-export const staticCredentialGeneratedCodec: wire.MessageCodec<StaticCredentialGenerated> = wire.message({
-  role: wire.text(1),
-  credential: wire.embed(2, staticCredentialCodec),
-});
+export const staticCredentialGeneratedCodec: wire.MessageCodec<StaticCredentialGenerated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StaticCredentialGenerated> = {
+      role: '',
+      credential: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.role = reader.readText(); break;
+        case 2: value.credential = reader.readMessage(staticCredentialCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.role);
+    writer.writeMessage(2, value.credential, staticCredentialCodec);
+  },
+);
 
 /** Completes a static role's rotation: the database now accepts the new credential. */
 export interface StaticCredentialChanged {
@@ -225,30 +477,77 @@ export interface StaticCredentialChanged {
   readonly rotation: number;
   readonly rotateAtMs: number;
 }
-export const staticCredentialChangedCodec: wire.MessageCodec<StaticCredentialChanged> = wire.message({
-  role: wire.text(1),
-  rotation: wire.uint(2),
-  rotateAtMs: wire.uint(3),
-});
+export const staticCredentialChangedCodec: wire.MessageCodec<StaticCredentialChanged> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StaticCredentialChanged> = {
+      role: '',
+      rotation: 0,
+      rotateAtMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.role = reader.readText(); break;
+        case 2: value.rotation = reader.readUint(); break;
+        case 3: value.rotateAtMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.role);
+    writer.writeUint(2, value.rotation);
+    writer.writeUint(3, value.rotateAtMs);
+  },
+);
 
 /** Reschedules a root password rotation that missed its window. */
 export interface RootRotationPostponed {
   readonly connection: string;
   readonly rotateAtMs: number;
 }
-export const rootRotationPostponedCodec: wire.MessageCodec<RootRotationPostponed> = wire.message({
-  connection: wire.text(1),
-  rotateAtMs: wire.uint(2),
-});
+export const rootRotationPostponedCodec: wire.MessageCodec<RootRotationPostponed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RootRotationPostponed> = {
+      connection: '',
+      rotateAtMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.connection = reader.readText(); break;
+        case 2: value.rotateAtMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.connection);
+    writer.writeUint(2, value.rotateAtMs);
+  },
+);
 
 export interface StaticRotationPostponed {
   readonly role: string;
   readonly rotateAtMs: number;
 }
-export const staticRotationPostponedCodec: wire.MessageCodec<StaticRotationPostponed> = wire.message({
-  role: wire.text(1),
-  rotateAtMs: wire.uint(2),
-});
+export const staticRotationPostponedCodec: wire.MessageCodec<StaticRotationPostponed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StaticRotationPostponed> = {
+      role: '',
+      rotateAtMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.role = reader.readText(); break;
+        case 2: value.rotateAtMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.role);
+    writer.writeUint(2, value.rotateAtMs);
+  },
+);
 
 /**
  * Records the HMAC key for tagging generated usernames. The tag shows that this mount created the user. The key is
@@ -257,9 +556,22 @@ export const staticRotationPostponedCodec: wire.MessageCodec<StaticRotationPostp
 export interface MarkerKeyGenerated {
   readonly key: Uint8Array;
 }
-export const markerKeyGeneratedCodec: wire.MessageCodec<MarkerKeyGenerated> = wire.message({
-  key: wire.bytes(1),
-});
+export const markerKeyGeneratedCodec: wire.MessageCodec<MarkerKeyGenerated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MarkerKeyGenerated> = {
+      key: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBytes(1, value.key);
+  },
+);
 
 /** Records a dynamic user with its lease, before the user is created in the database. */
 export interface UserLeased {
@@ -267,10 +579,25 @@ export interface UserLeased {
   /** Name of the user's connection. */
   readonly connection: string;
 }
-export const userLeasedCodec: wire.MessageCodec<UserLeased> = wire.message({
-  username: wire.text(1),
-  connection: wire.text(2),
-});
+export const userLeasedCodec: wire.MessageCodec<UserLeased> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UserLeased> = {
+      username: '',
+      connection: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.username = reader.readText(); break;
+        case 2: value.connection = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.username);
+    writer.writeText(2, value.connection);
+  },
+);
 
 /** Records that a leased account was dropped from the database. */
 export interface UserDropped {
@@ -282,19 +609,49 @@ export interface UserDropped {
    */
   readonly sweepAtMs: number;
 }
-export const userDroppedCodec: wire.MessageCodec<UserDropped> = wire.message({
-  username: wire.text(1),
-  connection: wire.text(2),
-  sweepAtMs: wire.uint(3),
-});
+export const userDroppedCodec: wire.MessageCodec<UserDropped> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UserDropped> = {
+      username: '',
+      connection: '',
+      sweepAtMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.username = reader.readText(); break;
+        case 2: value.connection = reader.readText(); break;
+        case 3: value.sweepAtMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.username);
+    writer.writeText(2, value.connection);
+    writer.writeUint(3, value.sweepAtMs);
+  },
+);
 
 /** Starts a scan of a connection for generated users that have no lease. */
 export interface SweepStarted {
   readonly connection: string;
 }
-export const sweepStartedCodec: wire.MessageCodec<SweepStarted> = wire.message({
-  connection: wire.text(1),
-});
+export const sweepStartedCodec: wire.MessageCodec<SweepStarted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SweepStarted> = {
+      connection: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.connection = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.connection);
+  },
+);
 
 /**
  * Records orphaned database accounts to be dropped. An account is orphaned if this mount created it but has no lease
@@ -304,20 +661,50 @@ export interface OrphansFound {
   readonly connection: string;
   readonly usernames: readonly string[];
 }
-export const orphansFoundCodec: wire.MessageCodec<OrphansFound> = wire.message({
-  connection: wire.text(1),
-  usernames: wire.repeatedText(2),
-});
+export const orphansFoundCodec: wire.MessageCodec<OrphansFound> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OrphansFound> = {
+      connection: '',
+      usernames: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.connection = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.usernames); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.connection);
+    writer.writeRepeatedText(2, value.usernames);
+  },
+);
 
 /** Records that a plugin created a user under a different name than the one in its lease. */
 export interface UserRenamed {
   readonly username: string;
   readonly actualUsername: string;
 }
-export const userRenamedCodec: wire.MessageCodec<UserRenamed> = wire.message({
-  username: wire.text(1),
-  actualUsername: wire.text(2),
-});
+export const userRenamedCodec: wire.MessageCodec<UserRenamed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UserRenamed> = {
+      username: '',
+      actualUsername: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.username = reader.readText(); break;
+        case 2: value.actualUsername = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.username);
+    writer.writeText(2, value.actualUsername);
+  },
+);
 
 export type DatabaseFact =
   | ({ readonly type: 'connectionWritten' } & Connection)
@@ -339,7 +726,7 @@ export type DatabaseFact =
   | ({ readonly type: 'sweepStarted' } & SweepStarted)
   | ({ readonly type: 'orphansFound' } & OrphansFound)
   | ({ readonly type: 'userRenamed' } & UserRenamed);
-export const databaseFacts: wire.Codec<DatabaseFact> = wire.createFactCodec({
+export const databaseFacts: wire.Codec<DatabaseFact> = /* @__PURE__ */ wire.createFactCodec({
   connectionWritten: [1, connectionCodec],
   connectionDeleted: [2, connectionDeletedCodec],
   connectionReset: [3, connectionResetCodec],
@@ -370,10 +757,31 @@ export interface LeasedUser {
   /** Host parts of the user's MySQL accounts. */
   readonly hosts: readonly string[];
 }
-export const leasedUserCodec: wire.MessageCodec<LeasedUser> = wire.message({
-  connection: wire.text(1),
-  username: wire.text(2),
-  role: wire.text(3),
-  revocationStatements: wire.repeatedText(4),
-  hosts: wire.repeatedText(5),
-});
+export const leasedUserCodec: wire.MessageCodec<LeasedUser> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<LeasedUser> = {
+      connection: '',
+      username: '',
+      role: '',
+      revocationStatements: [],
+      hosts: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.connection = reader.readText(); break;
+        case 2: value.username = reader.readText(); break;
+        case 3: value.role = reader.readText(); break;
+        case 4: reader.readRepeatedText(value.revocationStatements); break;
+        case 5: reader.readRepeatedText(value.hosts); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.connection);
+    writer.writeText(2, value.username);
+    writer.writeText(3, value.role);
+    writer.writeRepeatedText(4, value.revocationStatements);
+    writer.writeRepeatedText(5, value.hosts);
+  },
+);

@@ -9,11 +9,28 @@ export interface Author {
   /** `update` or `patch`. The first version is reported as `create`. */
   readonly operation: string;
 }
-export const authorCodec: wire.MessageCodec<Author> = wire.message({
-  actor: wire.text(1),
-  entityId: wire.text(2),
-  operation: wire.text(3),
-});
+export const authorCodec: wire.MessageCodec<Author> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Author> = {
+      actor: '',
+      entityId: '',
+      operation: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.actor = reader.readText(); break;
+        case 2: value.entityId = reader.readText(); break;
+        case 3: value.operation = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.actor);
+    writer.writeText(2, value.entityId);
+    writer.writeText(3, value.operation);
+  },
+);
 
 /** The required fields that writes have removed or emptied, and that no write has restored. */
 export interface FieldLoss {
@@ -23,11 +40,28 @@ export interface FieldLoss {
   /** Time of the latest removal. */
   readonly timeMs: number;
 }
-export const fieldLossCodec: wire.MessageCodec<FieldLoss> = wire.message({
-  removed: wire.repeatedText(1),
-  added: wire.repeatedText(2),
-  timeMs: wire.uint(3),
-});
+export const fieldLossCodec: wire.MessageCodec<FieldLoss> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<FieldLoss> = {
+      removed: [],
+      added: [],
+      timeMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.removed); break;
+        case 2: reader.readRepeatedText(value.added); break;
+        case 3: value.timeMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.removed);
+    writer.writeRepeatedText(2, value.added);
+    writer.writeUint(3, value.timeMs);
+  },
+);
 
 /**
  * Writes a new secret version. Its number is assigned when the fact is applied, so concurrent writes without
@@ -45,51 +79,132 @@ export interface SecretWritten {
    */
   readonly references: Uint8Array | undefined;
 }
-export const secretWrittenCodec: wire.MessageCodec<SecretWritten> = wire.message({
-  path: wire.text(1),
-  data: wire.bytes(2),
-  author: wire.embed(3, authorCodec),
-  fieldLoss: wire.embed(4, fieldLossCodec),
-  references: wire.optionalBytes(5),
-});
+export const secretWrittenCodec: wire.MessageCodec<SecretWritten> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SecretWritten> = {
+      path: '',
+      data: wire.noBytes,
+      author: undefined,
+      fieldLoss: undefined,
+      references: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: value.data = reader.readBytes(); break;
+        case 3: value.author = reader.readMessage(authorCodec); break;
+        case 4: value.fieldLoss = reader.readMessage(fieldLossCodec); break;
+        case 5: value.references = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeBytes(2, value.data);
+    writer.writeMessage(3, value.author, authorCodec);
+    writer.writeMessage(4, value.fieldLoss, fieldLossCodec);
+    writer.writeOptionalBytes(5, value.references);
+  },
+);
 
 /** A soft delete, which retains the data. */
 export interface VersionsDeleted {
   readonly path: string;
   readonly versions: readonly number[];
 }
-export const versionsDeletedCodec: wire.MessageCodec<VersionsDeleted> = wire.message({
-  path: wire.text(1),
-  versions: wire.repeatedUint(2),
-});
+export const versionsDeletedCodec: wire.MessageCodec<VersionsDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<VersionsDeleted> = {
+      path: '',
+      versions: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: reader.readRepeatedUint(value.versions); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeRepeatedUint(2, value.versions);
+  },
+);
 
 export interface VersionsUndeleted {
   readonly path: string;
   readonly versions: readonly number[];
 }
-export const versionsUndeletedCodec: wire.MessageCodec<VersionsUndeleted> = wire.message({
-  path: wire.text(1),
-  versions: wire.repeatedUint(2),
-});
+export const versionsUndeletedCodec: wire.MessageCodec<VersionsUndeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<VersionsUndeleted> = {
+      path: '',
+      versions: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: reader.readRepeatedUint(value.versions); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeRepeatedUint(2, value.versions);
+  },
+);
 
 /** Removes the data permanently. */
 export interface VersionsDestroyed {
   readonly path: string;
   readonly versions: readonly number[];
 }
-export const versionsDestroyedCodec: wire.MessageCodec<VersionsDestroyed> = wire.message({
-  path: wire.text(1),
-  versions: wire.repeatedUint(2),
-});
+export const versionsDestroyedCodec: wire.MessageCodec<VersionsDestroyed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<VersionsDestroyed> = {
+      path: '',
+      versions: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: reader.readRepeatedUint(value.versions); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeRepeatedUint(2, value.versions);
+  },
+);
 
 export interface MetadataPair {
   readonly key: string;
   readonly value: string;
 }
-export const metadataPairCodec: wire.MessageCodec<MetadataPair> = wire.message({
-  key: wire.text(1),
-  value: wire.text(2),
-});
+export const metadataPairCodec: wire.MessageCodec<MetadataPair> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MetadataPair> = {
+      key: '',
+      value: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.value = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeText(2, value.value);
+  },
+);
 
 /** Updates a secret's settings. Absent fields are left unchanged. */
 export interface MetadataWritten {
@@ -104,24 +219,64 @@ export interface MetadataWritten {
   readonly rotationPeriodSeconds: number | undefined;
   readonly rotateByMs: number | undefined;
 }
-export const metadataWrittenCodec: wire.MessageCodec<MetadataWritten> = wire.message({
-  path: wire.text(1),
-  maxVersions: wire.optionalUint(2),
-  isCasRequired: wire.optionalBool(3),
-  deleteVersionAfterSeconds: wire.optionalUint(4),
-  hasCustomMetadata: wire.bool(5),
-  customMetadata: wire.repeatedEmbed(6, metadataPairCodec),
-  rotationPeriodSeconds: wire.optionalUint(7),
-  rotateByMs: wire.optionalUint(8),
-});
+export const metadataWrittenCodec: wire.MessageCodec<MetadataWritten> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MetadataWritten> = {
+      path: '',
+      maxVersions: undefined,
+      isCasRequired: undefined,
+      deleteVersionAfterSeconds: undefined,
+      hasCustomMetadata: false,
+      customMetadata: [],
+      rotationPeriodSeconds: undefined,
+      rotateByMs: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: value.maxVersions = reader.readUint(); break;
+        case 3: value.isCasRequired = reader.readBool(); break;
+        case 4: value.deleteVersionAfterSeconds = reader.readUint(); break;
+        case 5: value.hasCustomMetadata = reader.readBool(); break;
+        case 6: reader.readRepeatedMessage(value.customMetadata, metadataPairCodec); break;
+        case 7: value.rotationPeriodSeconds = reader.readUint(); break;
+        case 8: value.rotateByMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeOptionalUint(2, value.maxVersions);
+    writer.writeOptionalBool(3, value.isCasRequired);
+    writer.writeOptionalUint(4, value.deleteVersionAfterSeconds);
+    writer.writeBool(5, value.hasCustomMetadata);
+    writer.writeRepeatedMessage(6, value.customMetadata, metadataPairCodec);
+    writer.writeOptionalUint(7, value.rotationPeriodSeconds);
+    writer.writeOptionalUint(8, value.rotateByMs);
+  },
+);
 
 /** Removes all versions and settings. */
 export interface SecretRemoved {
   readonly path: string;
 }
-export const secretRemovedCodec: wire.MessageCodec<SecretRemoved> = wire.message({
-  path: wire.text(1),
-});
+export const secretRemovedCodec: wire.MessageCodec<SecretRemoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SecretRemoved> = {
+      path: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+  },
+);
 
 /** The settings of a mount. */
 export interface KvConfig {
@@ -131,11 +286,28 @@ export interface KvConfig {
   /** Age at which versions are deleted, or 0 to keep them. */
   readonly deleteVersionAfterSeconds: number;
 }
-export const kvConfigCodec: wire.MessageCodec<KvConfig> = wire.message({
-  maxVersions: wire.uint(1),
-  isCasRequired: wire.bool(2),
-  deleteVersionAfterSeconds: wire.uint(3),
-});
+export const kvConfigCodec: wire.MessageCodec<KvConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KvConfig> = {
+      maxVersions: 0,
+      isCasRequired: false,
+      deleteVersionAfterSeconds: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.maxVersions = reader.readUint(); break;
+        case 2: value.isCasRequired = reader.readBool(); break;
+        case 3: value.deleteVersionAfterSeconds = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.maxVersions);
+    writer.writeBool(2, value.isCasRequired);
+    writer.writeUint(3, value.deleteVersionAfterSeconds);
+  },
+);
 
 /** Overwrites a secret on an unversioned mount. It is always stored as version 1. */
 export interface UnversionedSecretWritten {
@@ -144,11 +316,28 @@ export interface UnversionedSecretWritten {
   readonly data: Uint8Array;
   readonly fieldLoss: FieldLoss | undefined;
 }
-export const unversionedSecretWrittenCodec: wire.MessageCodec<UnversionedSecretWritten> = wire.message({
-  path: wire.text(1),
-  data: wire.bytes(2),
-  fieldLoss: wire.embed(3, fieldLossCodec),
-});
+export const unversionedSecretWrittenCodec: wire.MessageCodec<UnversionedSecretWritten> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UnversionedSecretWritten> = {
+      path: '',
+      data: wire.noBytes,
+      fieldLoss: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: value.data = reader.readBytes(); break;
+        case 3: value.fieldLoss = reader.readMessage(fieldLossCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeBytes(2, value.data);
+    writer.writeMessage(3, value.fieldLoss, fieldLossCodec);
+  },
+);
 
 export interface ImportedVersion {
   readonly version: number;
@@ -160,14 +349,37 @@ export interface ImportedVersion {
   readonly data: Uint8Array;
   readonly author: Author | undefined;
 }
-export const importedVersionCodec: wire.MessageCodec<ImportedVersion> = wire.message({
-  version: wire.uint(1),
-  createdMs: wire.uint(2),
-  deletionMs: wire.uint(3),
-  isDestroyed: wire.bool(4),
-  data: wire.bytes(5),
-  author: wire.embed(6, authorCodec),
-});
+export const importedVersionCodec: wire.MessageCodec<ImportedVersion> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ImportedVersion> = {
+      version: 0,
+      createdMs: 0,
+      deletionMs: 0,
+      isDestroyed: false,
+      data: wire.noBytes,
+      author: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.version = reader.readUint(); break;
+        case 2: value.createdMs = reader.readUint(); break;
+        case 3: value.deletionMs = reader.readUint(); break;
+        case 4: value.isDestroyed = reader.readBool(); break;
+        case 5: value.data = reader.readBytes(); break;
+        case 6: value.author = reader.readMessage(authorCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.version);
+    writer.writeUint(2, value.createdMs);
+    writer.writeUint(3, value.deletionMs);
+    writer.writeBool(4, value.isDestroyed);
+    writer.writeBytes(5, value.data);
+    writer.writeMessage(6, value.author, authorCodec);
+  },
+);
 
 /**
  * Imports secret versions from another server. The imported versions are newer than all existing versions of the
@@ -181,13 +393,34 @@ export interface VersionsImported {
   readonly oldestVersion: number;
   readonly versions: readonly ImportedVersion[];
 }
-export const versionsImportedCodec: wire.MessageCodec<VersionsImported> = wire.message({
-  path: wire.text(1),
-  createdMs: wire.uint(2),
-  updatedMs: wire.uint(3),
-  oldestVersion: wire.uint(4),
-  versions: wire.repeatedEmbed(5, importedVersionCodec),
-});
+export const versionsImportedCodec: wire.MessageCodec<VersionsImported> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<VersionsImported> = {
+      path: '',
+      createdMs: 0,
+      updatedMs: 0,
+      oldestVersion: 0,
+      versions: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: value.createdMs = reader.readUint(); break;
+        case 3: value.updatedMs = reader.readUint(); break;
+        case 4: value.oldestVersion = reader.readUint(); break;
+        case 5: reader.readRepeatedMessage(value.versions, importedVersionCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeUint(2, value.createdMs);
+    writer.writeUint(3, value.updatedMs);
+    writer.writeUint(4, value.oldestVersion);
+    writer.writeRepeatedMessage(5, value.versions, importedVersionCodec);
+  },
+);
 
 /** Copies the versions and settings of `source` to `path`, which does not exist. */
 export interface SecretCopied {
@@ -196,11 +429,28 @@ export interface SecretCopied {
   /** Whether the source is removed. */
   readonly isMove: boolean;
 }
-export const secretCopiedCodec: wire.MessageCodec<SecretCopied> = wire.message({
-  path: wire.text(1),
-  source: wire.text(2),
-  isMove: wire.bool(3),
-});
+export const secretCopiedCodec: wire.MessageCodec<SecretCopied> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SecretCopied> = {
+      path: '',
+      source: '',
+      isMove: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: value.source = reader.readText(); break;
+        case 3: value.isMove = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeText(2, value.source);
+    writer.writeBool(3, value.isMove);
+  },
+);
 
 export type KvFact =
   | ({ readonly type: 'secretWritten' } & SecretWritten)
@@ -213,7 +463,7 @@ export type KvFact =
   | ({ readonly type: 'unversionedSecretWritten' } & UnversionedSecretWritten)
   | ({ readonly type: 'versionsImported' } & VersionsImported)
   | ({ readonly type: 'secretCopied' } & SecretCopied);
-export const kvFacts: wire.Codec<KvFact> = wire.createFactCodec({
+export const kvFacts: wire.Codec<KvFact> = /* @__PURE__ */ wire.createFactCodec({
   secretWritten: [1, secretWrittenCodec],
   versionsDeleted: [2, versionsDeletedCodec],
   versionsUndeleted: [3, versionsUndeletedCodec],
@@ -231,10 +481,25 @@ export interface ValueOrigin {
   readonly version: number;
   readonly createdMs: number;
 }
-export const valueOriginCodec: wire.MessageCodec<ValueOrigin> = wire.message({
-  version: wire.uint(1),
-  createdMs: wire.uint(2),
-});
+export const valueOriginCodec: wire.MessageCodec<ValueOrigin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ValueOrigin> = {
+      version: 0,
+      createdMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.version = reader.readUint(); break;
+        case 2: value.createdMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.version);
+    writer.writeUint(2, value.createdMs);
+  },
+);
 
 export interface SecretVersion {
   readonly version: number;
@@ -248,15 +513,40 @@ export interface SecretVersion {
   /** Whether the version was written with references between its fields. Since fact version 15. */
   readonly hasReferences: boolean;
 }
-export const secretVersionCodec: wire.MessageCodec<SecretVersion> = wire.message({
-  version: wire.uint(1),
-  createdMs: wire.uint(2),
-  deletionMs: wire.uint(3),
-  isDestroyed: wire.bool(4),
-  author: wire.embed(5, authorCodec),
-  origin: wire.embed(6, valueOriginCodec),
-  hasReferences: wire.bool(7),
-});
+export const secretVersionCodec: wire.MessageCodec<SecretVersion> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SecretVersion> = {
+      version: 0,
+      createdMs: 0,
+      deletionMs: 0,
+      isDestroyed: false,
+      author: undefined,
+      origin: undefined,
+      hasReferences: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.version = reader.readUint(); break;
+        case 2: value.createdMs = reader.readUint(); break;
+        case 3: value.deletionMs = reader.readUint(); break;
+        case 4: value.isDestroyed = reader.readBool(); break;
+        case 5: value.author = reader.readMessage(authorCodec); break;
+        case 6: value.origin = reader.readMessage(valueOriginCodec); break;
+        case 7: value.hasReferences = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.version);
+    writer.writeUint(2, value.createdMs);
+    writer.writeUint(3, value.deletionMs);
+    writer.writeBool(4, value.isDestroyed);
+    writer.writeMessage(5, value.author, authorCodec);
+    writer.writeMessage(6, value.origin, valueOriginCodec);
+    writer.writeBool(7, value.hasReferences);
+  },
+);
 
 export interface SecretMetadata {
   readonly createdMs: number;
@@ -269,14 +559,37 @@ export interface SecretMetadata {
   readonly versions: readonly SecretVersion[];
   readonly fieldLoss: FieldLoss | undefined;
 }
-export const secretMetadataCodec: wire.MessageCodec<SecretMetadata> = wire.message({
-  createdMs: wire.uint(1),
-  updatedMs: wire.uint(2),
-  currentVersion: wire.uint(3),
-  oldestVersion: wire.uint(4),
-  versions: wire.repeatedEmbed(5, secretVersionCodec),
-  fieldLoss: wire.embed(6, fieldLossCodec),
-});
+export const secretMetadataCodec: wire.MessageCodec<SecretMetadata> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SecretMetadata> = {
+      createdMs: 0,
+      updatedMs: 0,
+      currentVersion: 0,
+      oldestVersion: 0,
+      versions: [],
+      fieldLoss: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.createdMs = reader.readUint(); break;
+        case 2: value.updatedMs = reader.readUint(); break;
+        case 3: value.currentVersion = reader.readUint(); break;
+        case 4: value.oldestVersion = reader.readUint(); break;
+        case 5: reader.readRepeatedMessage(value.versions, secretVersionCodec); break;
+        case 6: value.fieldLoss = reader.readMessage(fieldLossCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.createdMs);
+    writer.writeUint(2, value.updatedMs);
+    writer.writeUint(3, value.currentVersion);
+    writer.writeUint(4, value.oldestVersion);
+    writer.writeRepeatedMessage(5, value.versions, secretVersionCodec);
+    writer.writeMessage(6, value.fieldLoss, fieldLossCodec);
+  },
+);
 
 /** Settings of one secret. The settings of a mount are kept as a KvConfig. */
 export interface SecretSettings {
@@ -290,24 +603,62 @@ export interface SecretSettings {
   readonly rotateByMs: number;
   readonly rotateByVersion: number;
 }
-export const secretSettingsCodec: wire.MessageCodec<SecretSettings> = wire.message({
-  maxVersions: wire.uint(1),
-  isCasRequired: wire.bool(2),
-  deleteVersionAfterSeconds: wire.uint(3),
-  customMetadata: wire.repeatedEmbed(4, metadataPairCodec),
-  rotationPeriodSeconds: wire.uint(5),
-  rotateByMs: wire.uint(6),
-  rotateByVersion: wire.uint(7),
-});
+export const secretSettingsCodec: wire.MessageCodec<SecretSettings> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SecretSettings> = {
+      maxVersions: 0,
+      isCasRequired: false,
+      deleteVersionAfterSeconds: 0,
+      customMetadata: [],
+      rotationPeriodSeconds: 0,
+      rotateByMs: 0,
+      rotateByVersion: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.maxVersions = reader.readUint(); break;
+        case 2: value.isCasRequired = reader.readBool(); break;
+        case 3: value.deleteVersionAfterSeconds = reader.readUint(); break;
+        case 4: reader.readRepeatedMessage(value.customMetadata, metadataPairCodec); break;
+        case 5: value.rotationPeriodSeconds = reader.readUint(); break;
+        case 6: value.rotateByMs = reader.readUint(); break;
+        case 7: value.rotateByVersion = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.maxVersions);
+    writer.writeBool(2, value.isCasRequired);
+    writer.writeUint(3, value.deleteVersionAfterSeconds);
+    writer.writeRepeatedMessage(4, value.customMetadata, metadataPairCodec);
+    writer.writeUint(5, value.rotationPeriodSeconds);
+    writer.writeUint(6, value.rotateByMs);
+    writer.writeUint(7, value.rotateByVersion);
+  },
+);
 
 /** The record of a secret that was copied or moved. */
 export interface SecretLineage {
   /** Time at which the secret got its current path. */
   readonly copiedMs: number;
 }
-export const secretLineageCodec: wire.MessageCodec<SecretLineage> = wire.message({
-  copiedMs: wire.uint(2),
-});
+export const secretLineageCodec: wire.MessageCodec<SecretLineage> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SecretLineage> = {
+      copiedMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 2: value.copiedMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(2, value.copiedMs);
+  },
+);
 
 export interface CopySource {
   /** Empty if the secret descends from a move or copy before fact version 15. `written_ms` is then the time of that. */
@@ -316,11 +667,28 @@ export interface CopySource {
   readonly writtenMs: number;
   readonly isMove: boolean;
 }
-export const copySourceCodec: wire.MessageCodec<CopySource> = wire.message({
-  path: wire.text(1),
-  writtenMs: wire.uint(2),
-  isMove: wire.bool(3),
-});
+export const copySourceCodec: wire.MessageCodec<CopySource> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CopySource> = {
+      path: '',
+      writtenMs: 0,
+      isMove: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: value.writtenMs = reader.readUint(); break;
+        case 3: value.isMove = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeUint(2, value.writtenMs);
+    writer.writeBool(3, value.isMove);
+  },
+);
 
 /**
  * The paths from which a secret was moved or copied to one path. Since fact version 15. The record outlives the secret,
@@ -329,6 +697,19 @@ export const copySourceCodec: wire.MessageCodec<CopySource> = wire.message({
 export interface CopySources {
   readonly sources: readonly CopySource[];
 }
-export const copySourcesCodec: wire.MessageCodec<CopySources> = wire.message({
-  sources: wire.repeatedEmbed(1, copySourceCodec),
-});
+export const copySourcesCodec: wire.MessageCodec<CopySources> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CopySources> = {
+      sources: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.sources, copySourceCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.sources, copySourceCodec);
+  },
+);

@@ -62,77 +62,222 @@ export interface Role {
   /** Which of `allow_ip_sans` and `allow_localhost` a write has set to true since fact version 15. Not an API field. */
   readonly explicit_flags: readonly string[];
 }
-export const roleCodec: wire.MessageCodec<Role> = wire.message({
-  issuer_ref: wire.text(1),
-  ttl: wire.uint(2),
-  max_ttl: wire.uint(3),
-  allow_localhost: wire.bool(4),
-  allowed_domains: wire.repeatedText(5),
-  allow_bare_domains: wire.bool(6),
-  allow_subdomains: wire.bool(7),
-  allow_glob_domains: wire.bool(8),
-  allow_wildcard_certificates: wire.bool(9),
-  allow_any_name: wire.bool(10),
-  enforce_hostnames: wire.bool(11),
-  allow_ip_sans: wire.bool(12),
-  allowed_ip_sans_cidr: wire.repeatedText(13),
-  allowed_uri_sans: wire.repeatedText(14),
-  allowed_other_sans: wire.repeatedText(15),
-  allowed_serial_numbers: wire.repeatedText(16),
-  allowed_user_ids: wire.repeatedText(17),
-  server_flag: wire.bool(18),
-  client_flag: wire.bool(19),
-  code_signing_flag: wire.bool(20),
-  email_protection_flag: wire.bool(21),
-  key_type: wire.text(22),
-  key_bits: wire.uint(23),
-  signature_bits: wire.uint(24),
-  key_usage: wire.repeatedText(25),
-  ext_key_usage: wire.repeatedText(26),
-  ext_key_usage_oids: wire.repeatedText(27),
-  use_csr_common_name: wire.bool(28),
-  use_csr_sans: wire.bool(29),
-  ou: wire.repeatedText(30),
-  organization: wire.repeatedText(31),
-  country: wire.repeatedText(32),
-  locality: wire.repeatedText(33),
-  province: wire.repeatedText(34),
-  street_address: wire.repeatedText(35),
-  postal_code: wire.repeatedText(36),
-  no_store: wire.bool(37),
-  require_cn: wire.bool(38),
-  cn_validations: wire.repeatedText(39),
-  policy_identifiers: wire.repeatedText(40),
-  basic_constraints_valid_for_non_ca: wire.bool(41),
-  not_before_duration: wire.uint(42),
-  not_after: wire.text(43),
-  not_after_bound: wire.text(44),
-  use_pss: wire.bool(45),
-  not_before: wire.text(46),
-  not_before_bound: wire.text(47),
-  generate_lease: wire.bool(48),
-  allowed_domains_template: wire.bool(49),
-  allowed_uri_sans_template: wire.bool(50),
-  allow_globs_in_identity_templates: wire.bool(51),
-  serial_number_source: wire.text(52),
-  explicit_flags: wire.repeatedText(53),
-});
+export const roleCodec: wire.MessageCodec<Role> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Role> = {
+      issuer_ref: '',
+      ttl: 0,
+      max_ttl: 0,
+      allow_localhost: false,
+      allowed_domains: [],
+      allow_bare_domains: false,
+      allow_subdomains: false,
+      allow_glob_domains: false,
+      allow_wildcard_certificates: false,
+      allow_any_name: false,
+      enforce_hostnames: false,
+      allow_ip_sans: false,
+      allowed_ip_sans_cidr: [],
+      allowed_uri_sans: [],
+      allowed_other_sans: [],
+      allowed_serial_numbers: [],
+      allowed_user_ids: [],
+      server_flag: false,
+      client_flag: false,
+      code_signing_flag: false,
+      email_protection_flag: false,
+      key_type: '',
+      key_bits: 0,
+      signature_bits: 0,
+      key_usage: [],
+      ext_key_usage: [],
+      ext_key_usage_oids: [],
+      use_csr_common_name: false,
+      use_csr_sans: false,
+      ou: [],
+      organization: [],
+      country: [],
+      locality: [],
+      province: [],
+      street_address: [],
+      postal_code: [],
+      no_store: false,
+      require_cn: false,
+      cn_validations: [],
+      policy_identifiers: [],
+      basic_constraints_valid_for_non_ca: false,
+      not_before_duration: 0,
+      not_after: '',
+      not_after_bound: '',
+      use_pss: false,
+      not_before: '',
+      not_before_bound: '',
+      generate_lease: false,
+      allowed_domains_template: false,
+      allowed_uri_sans_template: false,
+      allow_globs_in_identity_templates: false,
+      serial_number_source: '',
+      explicit_flags: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.issuer_ref = reader.readText(); break;
+        case 2: value.ttl = reader.readUint(); break;
+        case 3: value.max_ttl = reader.readUint(); break;
+        case 4: value.allow_localhost = reader.readBool(); break;
+        case 5: reader.readRepeatedText(value.allowed_domains); break;
+        case 6: value.allow_bare_domains = reader.readBool(); break;
+        case 7: value.allow_subdomains = reader.readBool(); break;
+        case 8: value.allow_glob_domains = reader.readBool(); break;
+        case 9: value.allow_wildcard_certificates = reader.readBool(); break;
+        case 10: value.allow_any_name = reader.readBool(); break;
+        case 11: value.enforce_hostnames = reader.readBool(); break;
+        case 12: value.allow_ip_sans = reader.readBool(); break;
+        case 13: reader.readRepeatedText(value.allowed_ip_sans_cidr); break;
+        case 14: reader.readRepeatedText(value.allowed_uri_sans); break;
+        case 15: reader.readRepeatedText(value.allowed_other_sans); break;
+        case 16: reader.readRepeatedText(value.allowed_serial_numbers); break;
+        case 17: reader.readRepeatedText(value.allowed_user_ids); break;
+        case 18: value.server_flag = reader.readBool(); break;
+        case 19: value.client_flag = reader.readBool(); break;
+        case 20: value.code_signing_flag = reader.readBool(); break;
+        case 21: value.email_protection_flag = reader.readBool(); break;
+        case 22: value.key_type = reader.readText(); break;
+        case 23: value.key_bits = reader.readUint(); break;
+        case 24: value.signature_bits = reader.readUint(); break;
+        case 25: reader.readRepeatedText(value.key_usage); break;
+        case 26: reader.readRepeatedText(value.ext_key_usage); break;
+        case 27: reader.readRepeatedText(value.ext_key_usage_oids); break;
+        case 28: value.use_csr_common_name = reader.readBool(); break;
+        case 29: value.use_csr_sans = reader.readBool(); break;
+        case 30: reader.readRepeatedText(value.ou); break;
+        case 31: reader.readRepeatedText(value.organization); break;
+        case 32: reader.readRepeatedText(value.country); break;
+        case 33: reader.readRepeatedText(value.locality); break;
+        case 34: reader.readRepeatedText(value.province); break;
+        case 35: reader.readRepeatedText(value.street_address); break;
+        case 36: reader.readRepeatedText(value.postal_code); break;
+        case 37: value.no_store = reader.readBool(); break;
+        case 38: value.require_cn = reader.readBool(); break;
+        case 39: reader.readRepeatedText(value.cn_validations); break;
+        case 40: reader.readRepeatedText(value.policy_identifiers); break;
+        case 41: value.basic_constraints_valid_for_non_ca = reader.readBool(); break;
+        case 42: value.not_before_duration = reader.readUint(); break;
+        case 43: value.not_after = reader.readText(); break;
+        case 44: value.not_after_bound = reader.readText(); break;
+        case 45: value.use_pss = reader.readBool(); break;
+        case 46: value.not_before = reader.readText(); break;
+        case 47: value.not_before_bound = reader.readText(); break;
+        case 48: value.generate_lease = reader.readBool(); break;
+        case 49: value.allowed_domains_template = reader.readBool(); break;
+        case 50: value.allowed_uri_sans_template = reader.readBool(); break;
+        case 51: value.allow_globs_in_identity_templates = reader.readBool(); break;
+        case 52: value.serial_number_source = reader.readText(); break;
+        case 53: reader.readRepeatedText(value.explicit_flags); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.issuer_ref);
+    writer.writeUint(2, value.ttl);
+    writer.writeUint(3, value.max_ttl);
+    writer.writeBool(4, value.allow_localhost);
+    writer.writeRepeatedText(5, value.allowed_domains);
+    writer.writeBool(6, value.allow_bare_domains);
+    writer.writeBool(7, value.allow_subdomains);
+    writer.writeBool(8, value.allow_glob_domains);
+    writer.writeBool(9, value.allow_wildcard_certificates);
+    writer.writeBool(10, value.allow_any_name);
+    writer.writeBool(11, value.enforce_hostnames);
+    writer.writeBool(12, value.allow_ip_sans);
+    writer.writeRepeatedText(13, value.allowed_ip_sans_cidr);
+    writer.writeRepeatedText(14, value.allowed_uri_sans);
+    writer.writeRepeatedText(15, value.allowed_other_sans);
+    writer.writeRepeatedText(16, value.allowed_serial_numbers);
+    writer.writeRepeatedText(17, value.allowed_user_ids);
+    writer.writeBool(18, value.server_flag);
+    writer.writeBool(19, value.client_flag);
+    writer.writeBool(20, value.code_signing_flag);
+    writer.writeBool(21, value.email_protection_flag);
+    writer.writeText(22, value.key_type);
+    writer.writeUint(23, value.key_bits);
+    writer.writeUint(24, value.signature_bits);
+    writer.writeRepeatedText(25, value.key_usage);
+    writer.writeRepeatedText(26, value.ext_key_usage);
+    writer.writeRepeatedText(27, value.ext_key_usage_oids);
+    writer.writeBool(28, value.use_csr_common_name);
+    writer.writeBool(29, value.use_csr_sans);
+    writer.writeRepeatedText(30, value.ou);
+    writer.writeRepeatedText(31, value.organization);
+    writer.writeRepeatedText(32, value.country);
+    writer.writeRepeatedText(33, value.locality);
+    writer.writeRepeatedText(34, value.province);
+    writer.writeRepeatedText(35, value.street_address);
+    writer.writeRepeatedText(36, value.postal_code);
+    writer.writeBool(37, value.no_store);
+    writer.writeBool(38, value.require_cn);
+    writer.writeRepeatedText(39, value.cn_validations);
+    writer.writeRepeatedText(40, value.policy_identifiers);
+    writer.writeBool(41, value.basic_constraints_valid_for_non_ca);
+    writer.writeUint(42, value.not_before_duration);
+    writer.writeText(43, value.not_after);
+    writer.writeText(44, value.not_after_bound);
+    writer.writeBool(45, value.use_pss);
+    writer.writeText(46, value.not_before);
+    writer.writeText(47, value.not_before_bound);
+    writer.writeBool(48, value.generate_lease);
+    writer.writeBool(49, value.allowed_domains_template);
+    writer.writeBool(50, value.allowed_uri_sans_template);
+    writer.writeBool(51, value.allow_globs_in_identity_templates);
+    writer.writeText(52, value.serial_number_source);
+    writer.writeRepeatedText(53, value.explicit_flags);
+  },
+);
 
 export interface RoleWritten {
   readonly name: string;
   readonly role: Role | undefined;
 }
-export const roleWrittenCodec: wire.MessageCodec<RoleWritten> = wire.message({
-  name: wire.text(1),
-  role: wire.embed(2, roleCodec),
-});
+export const roleWrittenCodec: wire.MessageCodec<RoleWritten> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RoleWritten> = {
+      name: '',
+      role: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.role = reader.readMessage(roleCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeMessage(2, value.role, roleCodec);
+  },
+);
 
 export interface RoleDeleted {
   readonly name: string;
 }
-export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RoleDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Records an issued certificate. Its private key is never written to the log. */
 export interface CertificateIssued {
@@ -149,15 +294,40 @@ export interface CertificateIssued {
   /** The links of the requester. Empty for a CA or an imported certificate. */
   readonly links: readonly Link[];
 }
-export const certificateIssuedCodec: wire.MessageCodec<CertificateIssued> = wire.message({
-  serial: wire.text(1),
-  issuerId: wire.text(2),
-  notAfterSeconds: wire.uint(3),
-  certificate: wire.bytes(4),
-  role: wire.text(5),
-  names: wire.repeatedText(6),
-  links: wire.repeatedEmbed(7, linkCodec),
-});
+export const certificateIssuedCodec: wire.MessageCodec<CertificateIssued> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CertificateIssued> = {
+      serial: '',
+      issuerId: '',
+      notAfterSeconds: 0,
+      certificate: wire.noBytes,
+      role: '',
+      names: [],
+      links: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.serial = reader.readText(); break;
+        case 2: value.issuerId = reader.readText(); break;
+        case 3: value.notAfterSeconds = reader.readUint(); break;
+        case 4: value.certificate = reader.readBytes(); break;
+        case 5: value.role = reader.readText(); break;
+        case 6: reader.readRepeatedText(value.names); break;
+        case 7: reader.readRepeatedMessage(value.links, linkCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.serial);
+    writer.writeText(2, value.issuerId);
+    writer.writeUint(3, value.notAfterSeconds);
+    writer.writeBytes(4, value.certificate);
+    writer.writeText(5, value.role);
+    writer.writeRepeatedText(6, value.names);
+    writer.writeRepeatedMessage(7, value.links, linkCodec);
+  },
+);
 
 export interface CertificateRevoked {
   readonly serial: string;
@@ -166,19 +336,51 @@ export interface CertificateRevoked {
   /** DER-encoded certificate. Present only if it was not already stored. */
   readonly certificate: Uint8Array | undefined;
 }
-export const certificateRevokedCodec: wire.MessageCodec<CertificateRevoked> = wire.message({
-  serial: wire.text(1),
-  issuerId: wire.text(2),
-  notAfterSeconds: wire.uint(3),
-  certificate: wire.optionalBytes(4),
-});
+export const certificateRevokedCodec: wire.MessageCodec<CertificateRevoked> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CertificateRevoked> = {
+      serial: '',
+      issuerId: '',
+      notAfterSeconds: 0,
+      certificate: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.serial = reader.readText(); break;
+        case 2: value.issuerId = reader.readText(); break;
+        case 3: value.notAfterSeconds = reader.readUint(); break;
+        case 4: value.certificate = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.serial);
+    writer.writeText(2, value.issuerId);
+    writer.writeUint(3, value.notAfterSeconds);
+    writer.writeOptionalBytes(4, value.certificate);
+  },
+);
 
 export interface DefaultIssuerSet {
   readonly issuerId: string;
 }
-export const defaultIssuerSetCodec: wire.MessageCodec<DefaultIssuerSet> = wire.message({
-  issuerId: wire.text(1),
-});
+export const defaultIssuerSetCodec: wire.MessageCodec<DefaultIssuerSet> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DefaultIssuerSet> = {
+      issuerId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.issuerId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.issuerId);
+  },
+);
 
 /**
  * CA, CRL and OCSP URLs to embed in certificates. If `is_templated` is set, they may contain `{{issuer_id}}`,
@@ -191,13 +393,34 @@ export interface StoredUrls {
   readonly deltaCrlDistributionPoints: readonly string[];
   readonly isTemplated: boolean;
 }
-export const storedUrlsCodec: wire.MessageCodec<StoredUrls> = wire.message({
-  issuingCertificates: wire.repeatedText(1),
-  crlDistributionPoints: wire.repeatedText(2),
-  ocspServers: wire.repeatedText(3),
-  deltaCrlDistributionPoints: wire.repeatedText(4),
-  isTemplated: wire.bool(5),
-});
+export const storedUrlsCodec: wire.MessageCodec<StoredUrls> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredUrls> = {
+      issuingCertificates: [],
+      crlDistributionPoints: [],
+      ocspServers: [],
+      deltaCrlDistributionPoints: [],
+      isTemplated: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.issuingCertificates); break;
+        case 2: reader.readRepeatedText(value.crlDistributionPoints); break;
+        case 3: reader.readRepeatedText(value.ocspServers); break;
+        case 4: reader.readRepeatedText(value.deltaCrlDistributionPoints); break;
+        case 5: value.isTemplated = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.issuingCertificates);
+    writer.writeRepeatedText(2, value.crlDistributionPoints);
+    writer.writeRepeatedText(3, value.ocspServers);
+    writer.writeRepeatedText(4, value.deltaCrlDistributionPoints);
+    writer.writeBool(5, value.isTemplated);
+  },
+);
 
 export interface Issuer {
   readonly name: string;
@@ -235,40 +458,111 @@ export interface Issuer {
    */
   readonly trust: string | undefined;
 }
-export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
-  name: wire.text(1),
-  keyId: wire.text(2),
-  certificate: wire.bytes(3),
-  chain: wire.repeatedBytes(4),
-  leafNotAfterBehavior: wire.text(5),
-  urls: wire.embed(6, storedUrlsCodec),
-  mayIssue: wire.bool(7),
-  mayNotSignCrls: wire.bool(8),
-  mayNotSignOcsp: wire.bool(9),
-  manualChain: wire.repeatedText(10),
-  revocationSignatureAlgorithm: wire.text(11),
-  revokedAtMs: wire.optionalUint(12),
-  formerIssuerIds: wire.repeatedText(13),
-  rotationStartMs: wire.uint(14),
-  hasSharedUrls: wire.bool(15),
-  trust: wire.optionalText(16),
-});
+export const issuerCodec: wire.MessageCodec<Issuer> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Issuer> = {
+      name: '',
+      keyId: '',
+      certificate: wire.noBytes,
+      chain: [],
+      leafNotAfterBehavior: '',
+      urls: undefined,
+      mayIssue: false,
+      mayNotSignCrls: false,
+      mayNotSignOcsp: false,
+      manualChain: [],
+      revocationSignatureAlgorithm: '',
+      revokedAtMs: undefined,
+      formerIssuerIds: [],
+      rotationStartMs: 0,
+      hasSharedUrls: false,
+      trust: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.keyId = reader.readText(); break;
+        case 3: value.certificate = reader.readBytes(); break;
+        case 4: reader.readRepeatedBytes(value.chain); break;
+        case 5: value.leafNotAfterBehavior = reader.readText(); break;
+        case 6: value.urls = reader.readMessage(storedUrlsCodec); break;
+        case 7: value.mayIssue = reader.readBool(); break;
+        case 8: value.mayNotSignCrls = reader.readBool(); break;
+        case 9: value.mayNotSignOcsp = reader.readBool(); break;
+        case 10: reader.readRepeatedText(value.manualChain); break;
+        case 11: value.revocationSignatureAlgorithm = reader.readText(); break;
+        case 12: value.revokedAtMs = reader.readUint(); break;
+        case 13: reader.readRepeatedText(value.formerIssuerIds); break;
+        case 14: value.rotationStartMs = reader.readUint(); break;
+        case 15: value.hasSharedUrls = reader.readBool(); break;
+        case 16: value.trust = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.keyId);
+    writer.writeBytes(3, value.certificate);
+    writer.writeRepeatedBytes(4, value.chain);
+    writer.writeText(5, value.leafNotAfterBehavior);
+    writer.writeMessage(6, value.urls, storedUrlsCodec);
+    writer.writeBool(7, value.mayIssue);
+    writer.writeBool(8, value.mayNotSignCrls);
+    writer.writeBool(9, value.mayNotSignOcsp);
+    writer.writeRepeatedText(10, value.manualChain);
+    writer.writeText(11, value.revocationSignatureAlgorithm);
+    writer.writeOptionalUint(12, value.revokedAtMs);
+    writer.writeRepeatedText(13, value.formerIssuerIds);
+    writer.writeUint(14, value.rotationStartMs);
+    writer.writeBool(15, value.hasSharedUrls);
+    writer.writeOptionalText(16, value.trust);
+  },
+);
 
 export interface IssuerUpdated {
   readonly issuerId: string;
   readonly issuer: Issuer | undefined;
 }
-export const issuerUpdatedCodec: wire.MessageCodec<IssuerUpdated> = wire.message({
-  issuerId: wire.text(1),
-  issuer: wire.embed(2, issuerCodec),
-});
+export const issuerUpdatedCodec: wire.MessageCodec<IssuerUpdated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuerUpdated> = {
+      issuerId: '',
+      issuer: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.issuerId = reader.readText(); break;
+        case 2: value.issuer = reader.readMessage(issuerCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.issuerId);
+    writer.writeMessage(2, value.issuer, issuerCodec);
+  },
+);
 
 export interface UrlsConfigured {
   readonly urls: StoredUrls | undefined;
 }
-export const urlsConfiguredCodec: wire.MessageCodec<UrlsConfigured> = wire.message({
-  urls: wire.embed(1, storedUrlsCodec),
-});
+export const urlsConfiguredCodec: wire.MessageCodec<UrlsConfigured> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UrlsConfigured> = {
+      urls: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.urls = reader.readMessage(storedUrlsCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.urls, storedUrlsCodec);
+  },
+);
 
 /** Each field is empty until a client writes it. */
 export interface CrlDurationTexts {
@@ -277,12 +571,31 @@ export interface CrlDurationTexts {
   readonly grace: string;
   readonly delta: string;
 }
-export const crlDurationTextsCodec: wire.MessageCodec<CrlDurationTexts> = wire.message({
-  expiry: wire.text(1),
-  ocspExpiry: wire.text(2),
-  grace: wire.text(3),
-  delta: wire.text(4),
-});
+export const crlDurationTextsCodec: wire.MessageCodec<CrlDurationTexts> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CrlDurationTexts> = {
+      expiry: '',
+      ocspExpiry: '',
+      grace: '',
+      delta: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.expiry = reader.readText(); break;
+        case 2: value.ocspExpiry = reader.readText(); break;
+        case 3: value.grace = reader.readText(); break;
+        case 4: value.delta = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.expiry);
+    writer.writeText(2, value.ocspExpiry);
+    writer.writeText(3, value.grace);
+    writer.writeText(4, value.delta);
+  },
+);
 
 /** CRL and OCSP settings of `config/crl`, other than the CRL lifetime. */
 export interface CrlSettings {
@@ -300,50 +613,135 @@ export interface CrlSettings {
   /** The durations as the client wrote them, which reads return. */
   readonly texts: CrlDurationTexts | undefined;
 }
-export const crlSettingsCodec: wire.MessageCodec<CrlSettings> = wire.message({
-  isDisabled: wire.bool(1),
-  isOcspDisabled: wire.bool(2),
-  ocspExpirySeconds: wire.uint(3),
-  autoRebuild: wire.bool(4),
-  graceSeconds: wire.uint(5),
-  hasDeltas: wire.bool(6),
-  deltaSeconds: wire.uint(7),
-  allowsExpiredRevocation: wire.bool(8),
-  entriesMax: wire.optionalUint(9),
-  texts: wire.embed(10, crlDurationTextsCodec),
-});
+export const crlSettingsCodec: wire.MessageCodec<CrlSettings> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CrlSettings> = {
+      isDisabled: false,
+      isOcspDisabled: false,
+      ocspExpirySeconds: 0,
+      autoRebuild: false,
+      graceSeconds: 0,
+      hasDeltas: false,
+      deltaSeconds: 0,
+      allowsExpiredRevocation: false,
+      entriesMax: undefined,
+      texts: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.isDisabled = reader.readBool(); break;
+        case 2: value.isOcspDisabled = reader.readBool(); break;
+        case 3: value.ocspExpirySeconds = reader.readUint(); break;
+        case 4: value.autoRebuild = reader.readBool(); break;
+        case 5: value.graceSeconds = reader.readUint(); break;
+        case 6: value.hasDeltas = reader.readBool(); break;
+        case 7: value.deltaSeconds = reader.readUint(); break;
+        case 8: value.allowsExpiredRevocation = reader.readBool(); break;
+        case 9: value.entriesMax = reader.readUint(); break;
+        case 10: value.texts = reader.readMessage(crlDurationTextsCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBool(1, value.isDisabled);
+    writer.writeBool(2, value.isOcspDisabled);
+    writer.writeUint(3, value.ocspExpirySeconds);
+    writer.writeBool(4, value.autoRebuild);
+    writer.writeUint(5, value.graceSeconds);
+    writer.writeBool(6, value.hasDeltas);
+    writer.writeUint(7, value.deltaSeconds);
+    writer.writeBool(8, value.allowsExpiredRevocation);
+    writer.writeOptionalUint(9, value.entriesMax);
+    writer.writeMessage(10, value.texts, crlDurationTextsCodec);
+  },
+);
 
 export interface CrlConfigured {
   readonly expirySeconds: number;
   /** Additional CRL and OCSP settings. */
   readonly settings: CrlSettings | undefined;
 }
-export const crlConfiguredCodec: wire.MessageCodec<CrlConfigured> = wire.message({
-  expirySeconds: wire.uint(1),
-  settings: wire.embed(2, crlSettingsCodec),
-});
+export const crlConfiguredCodec: wire.MessageCodec<CrlConfigured> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CrlConfigured> = {
+      expirySeconds: 0,
+      settings: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.expirySeconds = reader.readUint(); break;
+        case 2: value.settings = reader.readMessage(crlSettingsCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.expirySeconds);
+    writer.writeMessage(2, value.settings, crlSettingsCodec);
+  },
+);
 
 /** Forces a new CRL even though its entries have not changed. */
 export interface CrlRotated {
 }
-export const crlRotatedCodec: wire.MessageCodec<CrlRotated> = wire.message({
-});
+export const crlRotatedCodec: wire.MessageCodec<CrlRotated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CrlRotated> = {
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        default: reader.skipField();
+      }
+    return value;
+  },
+  () => {
+  },
+);
 
 export interface IssuerAdded {
   readonly issuerId: string;
   readonly issuer: Issuer | undefined;
 }
-export const issuerAddedCodec: wire.MessageCodec<IssuerAdded> = wire.message({
-  issuerId: wire.text(1),
-  issuer: wire.embed(2, issuerCodec),
-});
+export const issuerAddedCodec: wire.MessageCodec<IssuerAdded> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuerAdded> = {
+      issuerId: '',
+      issuer: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.issuerId = reader.readText(); break;
+        case 2: value.issuer = reader.readMessage(issuerCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.issuerId);
+    writer.writeMessage(2, value.issuer, issuerCodec);
+  },
+);
 
 export interface IssuerDeleted {
   readonly issuerId: string;
 }
-export const issuerDeletedCodec: wire.MessageCodec<IssuerDeleted> = wire.message({
-  issuerId: wire.text(1),
-});
+export const issuerDeletedCodec: wire.MessageCodec<IssuerDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuerDeleted> = {
+      issuerId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.issuerId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.issuerId);
+  },
+);
 
 /** A CA key in an HSM or a KMS. */
 export interface ExternalCaKey {
@@ -354,11 +752,28 @@ export interface ExternalCaKey {
   /** SHA-256 of `public_key`, in hex. */
   readonly fingerprint: string;
 }
-export const externalCaKeyCodec: wire.MessageCodec<ExternalCaKey> = wire.message({
-  reference: wire.text(1),
-  publicKey: wire.bytes(2),
-  fingerprint: wire.text(3),
-});
+export const externalCaKeyCodec: wire.MessageCodec<ExternalCaKey> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ExternalCaKey> = {
+      reference: '',
+      publicKey: wire.noBytes,
+      fingerprint: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.reference = reader.readText(); break;
+        case 2: value.publicKey = reader.readBytes(); break;
+        case 3: value.fingerprint = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.reference);
+    writer.writeBytes(2, value.publicKey);
+    writer.writeText(3, value.fingerprint);
+  },
+);
 
 export interface CaKey {
   readonly name: string;
@@ -369,69 +784,187 @@ export interface CaKey {
   readonly pkcs8: Uint8Array;
   readonly external: ExternalCaKey | undefined;
 }
-export const caKeyCodec: wire.MessageCodec<CaKey> = wire.message({
-  name: wire.text(1),
-  type: wire.text(2),
-  bits: wire.uint(3),
-  pkcs8: wire.bytes(4),
-  external: wire.embed(5, externalCaKeyCodec),
-});
+export const caKeyCodec: wire.MessageCodec<CaKey> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CaKey> = {
+      name: '',
+      type: '',
+      bits: 0,
+      pkcs8: wire.noBytes,
+      external: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.type = reader.readText(); break;
+        case 3: value.bits = reader.readUint(); break;
+        case 4: value.pkcs8 = reader.readBytes(); break;
+        case 5: value.external = reader.readMessage(externalCaKeyCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.type);
+    writer.writeUint(3, value.bits);
+    writer.writeBytes(4, value.pkcs8);
+    writer.writeMessage(5, value.external, externalCaKeyCodec);
+  },
+);
 
 export interface KeyAdded {
   readonly keyId: string;
   readonly key: CaKey | undefined;
 }
-export const keyAddedCodec: wire.MessageCodec<KeyAdded> = wire.message({
-  keyId: wire.text(1),
-  key: wire.embed(2, caKeyCodec),
-});
+export const keyAddedCodec: wire.MessageCodec<KeyAdded> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeyAdded> = {
+      keyId: '',
+      key: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keyId = reader.readText(); break;
+        case 2: value.key = reader.readMessage(caKeyCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.keyId);
+    writer.writeMessage(2, value.key, caKeyCodec);
+  },
+);
 
 export interface KeyRenamed {
   readonly keyId: string;
   readonly name: string;
 }
-export const keyRenamedCodec: wire.MessageCodec<KeyRenamed> = wire.message({
-  keyId: wire.text(1),
-  name: wire.text(2),
-});
+export const keyRenamedCodec: wire.MessageCodec<KeyRenamed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeyRenamed> = {
+      keyId: '',
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keyId = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.keyId);
+    writer.writeText(2, value.name);
+  },
+);
 
 export interface KeyDeleted {
   readonly keyId: string;
 }
-export const keyDeletedCodec: wire.MessageCodec<KeyDeleted> = wire.message({
-  keyId: wire.text(1),
-});
+export const keyDeletedCodec: wire.MessageCodec<KeyDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeyDeleted> = {
+      keyId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keyId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.keyId);
+  },
+);
 
 export interface DefaultKeySet {
   readonly keyId: string;
 }
-export const defaultKeySetCodec: wire.MessageCodec<DefaultKeySet> = wire.message({
-  keyId: wire.text(1),
-});
+export const defaultKeySetCodec: wire.MessageCodec<DefaultKeySet> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DefaultKeySet> = {
+      keyId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keyId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.keyId);
+  },
+);
 
 export interface IssuersConfigured {
   readonly followsLatest: boolean;
 }
-export const issuersConfiguredCodec: wire.MessageCodec<IssuersConfigured> = wire.message({
-  followsLatest: wire.bool(1),
-});
+export const issuersConfiguredCodec: wire.MessageCodec<IssuersConfigured> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuersConfigured> = {
+      followsLatest: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.followsLatest = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBool(1, value.followsLatest);
+  },
+);
 
 /** The mount's external URLs, for URL templates and the ACME directory. Stored at `config/cluster`. */
 export interface ClusterAddress {
   readonly path: string;
   readonly aiaPath: string;
 }
-export const clusterAddressCodec: wire.MessageCodec<ClusterAddress> = wire.message({
-  path: wire.text(1),
-  aiaPath: wire.text(2),
-});
+export const clusterAddressCodec: wire.MessageCodec<ClusterAddress> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ClusterAddress> = {
+      path: '',
+      aiaPath: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: value.aiaPath = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeText(2, value.aiaPath);
+  },
+);
 
 export interface ClusterConfigured {
   readonly address: ClusterAddress | undefined;
 }
-export const clusterConfiguredCodec: wire.MessageCodec<ClusterConfigured> = wire.message({
-  address: wire.embed(1, clusterAddressCodec),
-});
+export const clusterConfiguredCodec: wire.MessageCodec<ClusterConfigured> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ClusterConfigured> = {
+      address: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.address = reader.readMessage(clusterAddressCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.address, clusterAddressCodec);
+  },
+);
 
 export interface TidyOptions {
   readonly certificates: boolean;
@@ -445,18 +978,49 @@ export interface TidyOptions {
   readonly pageSize: number;
   readonly pauseSeconds: number;
 }
-export const tidyOptionsCodec: wire.MessageCodec<TidyOptions> = wire.message({
-  certificates: wire.bool(1),
-  revokedCertificates: wire.bool(2),
-  expiredIssuers: wire.bool(3),
-  acme: wire.bool(4),
-  safetySeconds: wire.uint(5),
-  revokedSafetySeconds: wire.uint(6),
-  issuerSafetySeconds: wire.uint(7),
-  acmeSafetySeconds: wire.uint(8),
-  pageSize: wire.uint(9),
-  pauseSeconds: wire.uint(10),
-});
+export const tidyOptionsCodec: wire.MessageCodec<TidyOptions> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TidyOptions> = {
+      certificates: false,
+      revokedCertificates: false,
+      expiredIssuers: false,
+      acme: false,
+      safetySeconds: 0,
+      revokedSafetySeconds: 0,
+      issuerSafetySeconds: 0,
+      acmeSafetySeconds: 0,
+      pageSize: 0,
+      pauseSeconds: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.certificates = reader.readBool(); break;
+        case 2: value.revokedCertificates = reader.readBool(); break;
+        case 3: value.expiredIssuers = reader.readBool(); break;
+        case 4: value.acme = reader.readBool(); break;
+        case 5: value.safetySeconds = reader.readUint(); break;
+        case 6: value.revokedSafetySeconds = reader.readUint(); break;
+        case 7: value.issuerSafetySeconds = reader.readUint(); break;
+        case 8: value.acmeSafetySeconds = reader.readUint(); break;
+        case 9: value.pageSize = reader.readUint(); break;
+        case 10: value.pauseSeconds = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBool(1, value.certificates);
+    writer.writeBool(2, value.revokedCertificates);
+    writer.writeBool(3, value.expiredIssuers);
+    writer.writeBool(4, value.acme);
+    writer.writeUint(5, value.safetySeconds);
+    writer.writeUint(6, value.revokedSafetySeconds);
+    writer.writeUint(7, value.issuerSafetySeconds);
+    writer.writeUint(8, value.acmeSafetySeconds);
+    writer.writeUint(9, value.pageSize);
+    writer.writeUint(10, value.pauseSeconds);
+  },
+);
 
 /** Settings of Vault's auto-tidy that have no effect here, and that configuration tools read back. */
 export interface StoredOnlyTidySettings {
@@ -466,12 +1030,31 @@ export interface StoredOnlyTidySettings {
   readonly startupBackoffSecondsMax: number;
   readonly queueSafetySeconds: number;
 }
-export const storedOnlyTidySettingsCodec: wire.MessageCodec<StoredOnlyTidySettings> = wire.message({
-  flags: wire.repeatedText(1),
-  startupBackoffSecondsMin: wire.uint(2),
-  startupBackoffSecondsMax: wire.uint(3),
-  queueSafetySeconds: wire.uint(4),
-});
+export const storedOnlyTidySettingsCodec: wire.MessageCodec<StoredOnlyTidySettings> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredOnlyTidySettings> = {
+      flags: [],
+      startupBackoffSecondsMin: 0,
+      startupBackoffSecondsMax: 0,
+      queueSafetySeconds: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.flags); break;
+        case 2: value.startupBackoffSecondsMin = reader.readUint(); break;
+        case 3: value.startupBackoffSecondsMax = reader.readUint(); break;
+        case 4: value.queueSafetySeconds = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.flags);
+    writer.writeUint(2, value.startupBackoffSecondsMin);
+    writer.writeUint(3, value.startupBackoffSecondsMax);
+    writer.writeUint(4, value.queueSafetySeconds);
+  },
+);
 
 /** Automatic tidy settings, stored at `config/auto-tidy`. */
 export interface AutoTidy {
@@ -480,19 +1063,51 @@ export interface AutoTidy {
   readonly options: TidyOptions | undefined;
   readonly storedOnly: StoredOnlyTidySettings | undefined;
 }
-export const autoTidyCodec: wire.MessageCodec<AutoTidy> = wire.message({
-  isEnabled: wire.bool(1),
-  intervalSeconds: wire.uint(2),
-  options: wire.embed(3, tidyOptionsCodec),
-  storedOnly: wire.embed(4, storedOnlyTidySettingsCodec),
-});
+export const autoTidyCodec: wire.MessageCodec<AutoTidy> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AutoTidy> = {
+      isEnabled: false,
+      intervalSeconds: 0,
+      options: undefined,
+      storedOnly: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.isEnabled = reader.readBool(); break;
+        case 2: value.intervalSeconds = reader.readUint(); break;
+        case 3: value.options = reader.readMessage(tidyOptionsCodec); break;
+        case 4: value.storedOnly = reader.readMessage(storedOnlyTidySettingsCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBool(1, value.isEnabled);
+    writer.writeUint(2, value.intervalSeconds);
+    writer.writeMessage(3, value.options, tidyOptionsCodec);
+    writer.writeMessage(4, value.storedOnly, storedOnlyTidySettingsCodec);
+  },
+);
 
 export interface AutoTidyConfigured {
   readonly settings: AutoTidy | undefined;
 }
-export const autoTidyConfiguredCodec: wire.MessageCodec<AutoTidyConfigured> = wire.message({
-  settings: wire.embed(1, autoTidyCodec),
-});
+export const autoTidyConfiguredCodec: wire.MessageCodec<AutoTidyConfigured> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AutoTidyConfigured> = {
+      settings: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.settings = reader.readMessage(autoTidyCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.settings, autoTidyCodec);
+  },
+);
 
 /** The current or last tidy operation. Stored at `tidy`. */
 export interface TidyRun {
@@ -508,17 +1123,46 @@ export interface TidyRun {
   readonly issuersDeleted: number;
   readonly acmeDeleted: number;
 }
-export const tidyRunCodec: wire.MessageCodec<TidyRun> = wire.message({
-  state: wire.text(1),
-  options: wire.embed(2, tidyOptionsCodec),
-  startedMs: wire.uint(3),
-  finishedMs: wire.optionalUint(4),
-  next: wire.text(5),
-  certificatesDeleted: wire.uint(6),
-  revokedDeleted: wire.uint(7),
-  issuersDeleted: wire.uint(8),
-  acmeDeleted: wire.uint(9),
-});
+export const tidyRunCodec: wire.MessageCodec<TidyRun> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TidyRun> = {
+      state: '',
+      options: undefined,
+      startedMs: 0,
+      finishedMs: undefined,
+      next: '',
+      certificatesDeleted: 0,
+      revokedDeleted: 0,
+      issuersDeleted: 0,
+      acmeDeleted: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.state = reader.readText(); break;
+        case 2: value.options = reader.readMessage(tidyOptionsCodec); break;
+        case 3: value.startedMs = reader.readUint(); break;
+        case 4: value.finishedMs = reader.readUint(); break;
+        case 5: value.next = reader.readText(); break;
+        case 6: value.certificatesDeleted = reader.readUint(); break;
+        case 7: value.revokedDeleted = reader.readUint(); break;
+        case 8: value.issuersDeleted = reader.readUint(); break;
+        case 9: value.acmeDeleted = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.state);
+    writer.writeMessage(2, value.options, tidyOptionsCodec);
+    writer.writeUint(3, value.startedMs);
+    writer.writeOptionalUint(4, value.finishedMs);
+    writer.writeText(5, value.next);
+    writer.writeUint(6, value.certificatesDeleted);
+    writer.writeUint(7, value.revokedDeleted);
+    writer.writeUint(8, value.issuersDeleted);
+    writer.writeUint(9, value.acmeDeleted);
+  },
+);
 
 /** Records the start, progress or end of a tidy operation. */
 export interface TidyAdvanced {
@@ -526,10 +1170,25 @@ export interface TidyAdvanced {
   /** Serial numbers of the deleted certificates, in lower-case hex. */
   readonly serials: readonly string[];
 }
-export const tidyAdvancedCodec: wire.MessageCodec<TidyAdvanced> = wire.message({
-  run: wire.embed(1, tidyRunCodec),
-  serials: wire.repeatedText(2),
-});
+export const tidyAdvancedCodec: wire.MessageCodec<TidyAdvanced> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TidyAdvanced> = {
+      run: undefined,
+      serials: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.run = reader.readMessage(tidyRunCodec); break;
+        case 2: reader.readRepeatedText(value.serials); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.run, tidyRunCodec);
+    writer.writeRepeatedText(2, value.serials);
+  },
+);
 
 export interface AcmeConfig {
   readonly isEnabled: boolean;
@@ -556,28 +1215,76 @@ export interface AcmeConfig {
   readonly permittedRanges: readonly string[];
   readonly excludedRanges: readonly string[];
 }
-export const acmeConfigCodec: wire.MessageCodec<AcmeConfig> = wire.message({
-  isEnabled: wire.bool(1),
-  allowedIssuers: wire.repeatedText(2),
-  allowedRoles: wire.repeatedText(3),
-  allowsRoleExtKeyUsage: wire.bool(4),
-  defaultPolicy: wire.text(5),
-  dnsResolver: wire.text(6),
-  eabPolicy: wire.text(7),
-  challengeNetworks: wire.repeatedText(8),
-  nonceKey: wire.bytes(9),
-  ttlSecondsMax: wire.uint(10),
-  permittedRanges: wire.repeatedText(11),
-  excludedRanges: wire.repeatedText(12),
-});
+export const acmeConfigCodec: wire.MessageCodec<AcmeConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeConfig> = {
+      isEnabled: false,
+      allowedIssuers: [],
+      allowedRoles: [],
+      allowsRoleExtKeyUsage: false,
+      defaultPolicy: '',
+      dnsResolver: '',
+      eabPolicy: '',
+      challengeNetworks: [],
+      nonceKey: wire.noBytes,
+      ttlSecondsMax: 0,
+      permittedRanges: [],
+      excludedRanges: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.isEnabled = reader.readBool(); break;
+        case 2: reader.readRepeatedText(value.allowedIssuers); break;
+        case 3: reader.readRepeatedText(value.allowedRoles); break;
+        case 4: value.allowsRoleExtKeyUsage = reader.readBool(); break;
+        case 5: value.defaultPolicy = reader.readText(); break;
+        case 6: value.dnsResolver = reader.readText(); break;
+        case 7: value.eabPolicy = reader.readText(); break;
+        case 8: reader.readRepeatedText(value.challengeNetworks); break;
+        case 9: value.nonceKey = reader.readBytes(); break;
+        case 10: value.ttlSecondsMax = reader.readUint(); break;
+        case 11: reader.readRepeatedText(value.permittedRanges); break;
+        case 12: reader.readRepeatedText(value.excludedRanges); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBool(1, value.isEnabled);
+    writer.writeRepeatedText(2, value.allowedIssuers);
+    writer.writeRepeatedText(3, value.allowedRoles);
+    writer.writeBool(4, value.allowsRoleExtKeyUsage);
+    writer.writeText(5, value.defaultPolicy);
+    writer.writeText(6, value.dnsResolver);
+    writer.writeText(7, value.eabPolicy);
+    writer.writeRepeatedText(8, value.challengeNetworks);
+    writer.writeBytes(9, value.nonceKey);
+    writer.writeUint(10, value.ttlSecondsMax);
+    writer.writeRepeatedText(11, value.permittedRanges);
+    writer.writeRepeatedText(12, value.excludedRanges);
+  },
+);
 
 /** Sets the mount's ACME configuration (RFC 8555). */
 export interface AcmeConfigured {
   readonly config: AcmeConfig | undefined;
 }
-export const acmeConfiguredCodec: wire.MessageCodec<AcmeConfigured> = wire.message({
-  config: wire.embed(1, acmeConfigCodec),
-});
+export const acmeConfiguredCodec: wire.MessageCodec<AcmeConfigured> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeConfigured> = {
+      config: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.config = reader.readMessage(acmeConfigCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.config, acmeConfigCodec);
+  },
+);
 
 /** An external account binding key (RFC 8555 §7.3.4). */
 export interface AcmeBinding {
@@ -588,28 +1295,75 @@ export interface AcmeBinding {
   /** The links of the token that created the key. */
   readonly links: readonly Link[];
 }
-export const acmeBindingCodec: wire.MessageCodec<AcmeBinding> = wire.message({
-  key: wire.bytes(1),
-  createdMs: wire.uint(2),
-  directory: wire.text(3),
-  links: wire.repeatedEmbed(4, linkCodec),
-});
+export const acmeBindingCodec: wire.MessageCodec<AcmeBinding> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeBinding> = {
+      key: wire.noBytes,
+      createdMs: 0,
+      directory: '',
+      links: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readBytes(); break;
+        case 2: value.createdMs = reader.readUint(); break;
+        case 3: value.directory = reader.readText(); break;
+        case 4: reader.readRepeatedMessage(value.links, linkCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBytes(1, value.key);
+    writer.writeUint(2, value.createdMs);
+    writer.writeText(3, value.directory);
+    writer.writeRepeatedMessage(4, value.links, linkCodec);
+  },
+);
 
 export interface AcmeBindingCreated {
   readonly id: string;
   readonly binding: AcmeBinding | undefined;
 }
-export const acmeBindingCreatedCodec: wire.MessageCodec<AcmeBindingCreated> = wire.message({
-  id: wire.text(1),
-  binding: wire.embed(2, acmeBindingCodec),
-});
+export const acmeBindingCreatedCodec: wire.MessageCodec<AcmeBindingCreated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeBindingCreated> = {
+      id: '',
+      binding: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.binding = reader.readMessage(acmeBindingCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeMessage(2, value.binding, acmeBindingCodec);
+  },
+);
 
 export interface AcmeBindingDeleted {
   readonly id: string;
 }
-export const acmeBindingDeletedCodec: wire.MessageCodec<AcmeBindingDeleted> = wire.message({
-  id: wire.text(1),
-});
+export const acmeBindingDeletedCodec: wire.MessageCodec<AcmeBindingDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeBindingDeleted> = {
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+  },
+);
 
 export interface AcmeAccount {
   /** The public key as a JWK, in the canonical form for thumbprints. */
@@ -626,25 +1380,67 @@ export interface AcmeAccount {
   /** The links of the external account binding. */
   readonly links: readonly Link[];
 }
-export const acmeAccountCodec: wire.MessageCodec<AcmeAccount> = wire.message({
-  jwk: wire.text(1),
-  contacts: wire.repeatedText(2),
-  status: wire.text(3),
-  createdMs: wire.uint(4),
-  directory: wire.text(5),
-  binding: wire.text(6),
-  thumbprint: wire.text(7),
-  links: wire.repeatedEmbed(8, linkCodec),
-});
+export const acmeAccountCodec: wire.MessageCodec<AcmeAccount> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeAccount> = {
+      jwk: '',
+      contacts: [],
+      status: '',
+      createdMs: 0,
+      directory: '',
+      binding: '',
+      thumbprint: '',
+      links: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.jwk = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.contacts); break;
+        case 3: value.status = reader.readText(); break;
+        case 4: value.createdMs = reader.readUint(); break;
+        case 5: value.directory = reader.readText(); break;
+        case 6: value.binding = reader.readText(); break;
+        case 7: value.thumbprint = reader.readText(); break;
+        case 8: reader.readRepeatedMessage(value.links, linkCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.jwk);
+    writer.writeRepeatedText(2, value.contacts);
+    writer.writeText(3, value.status);
+    writer.writeUint(4, value.createdMs);
+    writer.writeText(5, value.directory);
+    writer.writeText(6, value.binding);
+    writer.writeText(7, value.thumbprint);
+    writer.writeRepeatedMessage(8, value.links, linkCodec);
+  },
+);
 
 export interface AcmeAccountChanged {
   readonly id: string;
   readonly account: AcmeAccount | undefined;
 }
-export const acmeAccountChangedCodec: wire.MessageCodec<AcmeAccountChanged> = wire.message({
-  id: wire.text(1),
-  account: wire.embed(2, acmeAccountCodec),
-});
+export const acmeAccountChangedCodec: wire.MessageCodec<AcmeAccountChanged> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeAccountChanged> = {
+      id: '',
+      account: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.account = reader.readMessage(acmeAccountCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeMessage(2, value.account, acmeAccountCodec);
+  },
+);
 
 export interface AcmeOrder {
   readonly accountId: string;
@@ -660,25 +1456,67 @@ export interface AcmeOrder {
   /** Time at which the order is deleted. If 0, it is derived from the expiry time. */
   readonly deleteAtMs: number;
 }
-export const acmeOrderCodec: wire.MessageCodec<AcmeOrder> = wire.message({
-  accountId: wire.text(1),
-  identifiers: wire.repeatedText(2),
-  authorizationIds: wire.repeatedText(3),
-  expiresMs: wire.uint(4),
-  serial: wire.text(5),
-  directory: wire.text(6),
-  createdMs: wire.uint(7),
-  deleteAtMs: wire.uint(8),
-});
+export const acmeOrderCodec: wire.MessageCodec<AcmeOrder> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeOrder> = {
+      accountId: '',
+      identifiers: [],
+      authorizationIds: [],
+      expiresMs: 0,
+      serial: '',
+      directory: '',
+      createdMs: 0,
+      deleteAtMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.accountId = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.identifiers); break;
+        case 3: reader.readRepeatedText(value.authorizationIds); break;
+        case 4: value.expiresMs = reader.readUint(); break;
+        case 5: value.serial = reader.readText(); break;
+        case 6: value.directory = reader.readText(); break;
+        case 7: value.createdMs = reader.readUint(); break;
+        case 8: value.deleteAtMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.accountId);
+    writer.writeRepeatedText(2, value.identifiers);
+    writer.writeRepeatedText(3, value.authorizationIds);
+    writer.writeUint(4, value.expiresMs);
+    writer.writeText(5, value.serial);
+    writer.writeText(6, value.directory);
+    writer.writeUint(7, value.createdMs);
+    writer.writeUint(8, value.deleteAtMs);
+  },
+);
 
 export interface AcmeOrderChanged {
   readonly id: string;
   readonly order: AcmeOrder | undefined;
 }
-export const acmeOrderChangedCodec: wire.MessageCodec<AcmeOrderChanged> = wire.message({
-  id: wire.text(1),
-  order: wire.embed(2, acmeOrderCodec),
-});
+export const acmeOrderChangedCodec: wire.MessageCodec<AcmeOrderChanged> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeOrderChanged> = {
+      id: '',
+      order: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.order = reader.readMessage(acmeOrderCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeMessage(2, value.order, acmeOrderCodec);
+  },
+);
 
 export interface AcmeAuthorization {
   readonly accountId: string;
@@ -698,19 +1536,52 @@ export interface AcmeAuthorization {
   readonly errorType: string;
   readonly errorDetail: string;
 }
-export const acmeAuthorizationCodec: wire.MessageCodec<AcmeAuthorization> = wire.message({
-  accountId: wire.text(1),
-  identifier: wire.text(2),
-  isWildcard: wire.bool(3),
-  status: wire.text(4),
-  expiresMs: wire.uint(5),
-  token: wire.text(6),
-  challenge: wire.text(7),
-  attempts: wire.uint(8),
-  validatedMs: wire.optionalUint(9),
-  errorType: wire.text(10),
-  errorDetail: wire.text(11),
-});
+export const acmeAuthorizationCodec: wire.MessageCodec<AcmeAuthorization> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeAuthorization> = {
+      accountId: '',
+      identifier: '',
+      isWildcard: false,
+      status: '',
+      expiresMs: 0,
+      token: '',
+      challenge: '',
+      attempts: 0,
+      validatedMs: undefined,
+      errorType: '',
+      errorDetail: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.accountId = reader.readText(); break;
+        case 2: value.identifier = reader.readText(); break;
+        case 3: value.isWildcard = reader.readBool(); break;
+        case 4: value.status = reader.readText(); break;
+        case 5: value.expiresMs = reader.readUint(); break;
+        case 6: value.token = reader.readText(); break;
+        case 7: value.challenge = reader.readText(); break;
+        case 8: value.attempts = reader.readUint(); break;
+        case 9: value.validatedMs = reader.readUint(); break;
+        case 10: value.errorType = reader.readText(); break;
+        case 11: value.errorDetail = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.accountId);
+    writer.writeText(2, value.identifier);
+    writer.writeBool(3, value.isWildcard);
+    writer.writeText(4, value.status);
+    writer.writeUint(5, value.expiresMs);
+    writer.writeText(6, value.token);
+    writer.writeText(7, value.challenge);
+    writer.writeUint(8, value.attempts);
+    writer.writeOptionalUint(9, value.validatedMs);
+    writer.writeText(10, value.errorType);
+    writer.writeText(11, value.errorDetail);
+  },
+);
 
 export interface AcmeAuthorizationChanged {
   readonly id: string;
@@ -718,45 +1589,120 @@ export interface AcmeAuthorizationChanged {
   /** Time of the next challenge validation, or 0 if none is scheduled. */
   readonly nextAttemptMs: number;
 }
-export const acmeAuthorizationChangedCodec: wire.MessageCodec<AcmeAuthorizationChanged> = wire.message({
-  id: wire.text(1),
-  authorization: wire.embed(2, acmeAuthorizationCodec),
-  nextAttemptMs: wire.uint(3),
-});
+export const acmeAuthorizationChangedCodec: wire.MessageCodec<AcmeAuthorizationChanged> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeAuthorizationChanged> = {
+      id: '',
+      authorization: undefined,
+      nextAttemptMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.authorization = reader.readMessage(acmeAuthorizationCodec); break;
+        case 3: value.nextAttemptMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeMessage(2, value.authorization, acmeAuthorizationCodec);
+    writer.writeUint(3, value.nextAttemptMs);
+  },
+);
 
 export interface AcmeNonceConsumed {
   readonly nonce: string;
   readonly hour: number;
 }
-export const acmeNonceConsumedCodec: wire.MessageCodec<AcmeNonceConsumed> = wire.message({
-  nonce: wire.text(1),
-  hour: wire.uint(2),
-});
+export const acmeNonceConsumedCodec: wire.MessageCodec<AcmeNonceConsumed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeNonceConsumed> = {
+      nonce: '',
+      hour: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.nonce = reader.readText(); break;
+        case 2: value.hour = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.nonce);
+    writer.writeUint(2, value.hour);
+  },
+);
 
 export interface AcmeNoncesDeleted {
   readonly hour: number;
   readonly nonces: readonly string[];
 }
-export const acmeNoncesDeletedCodec: wire.MessageCodec<AcmeNoncesDeleted> = wire.message({
-  hour: wire.uint(1),
-  nonces: wire.repeatedText(2),
-});
+export const acmeNoncesDeletedCodec: wire.MessageCodec<AcmeNoncesDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeNoncesDeleted> = {
+      hour: 0,
+      nonces: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.hour = reader.readUint(); break;
+        case 2: reader.readRepeatedText(value.nonces); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.hour);
+    writer.writeRepeatedText(2, value.nonces);
+  },
+);
 
 export interface AcmeOrderDeleted {
   readonly id: string;
 }
-export const acmeOrderDeletedCodec: wire.MessageCodec<AcmeOrderDeleted> = wire.message({
-  id: wire.text(1),
-});
+export const acmeOrderDeletedCodec: wire.MessageCodec<AcmeOrderDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeOrderDeleted> = {
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+  },
+);
 
 export interface CelVariable {
   readonly name: string;
   readonly expression: string;
 }
-export const celVariableCodec: wire.MessageCodec<CelVariable> = wire.message({
-  name: wire.text(1),
-  expression: wire.text(2),
-});
+export const celVariableCodec: wire.MessageCodec<CelVariable> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CelVariable> = {
+      name: '',
+      expression: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.expression = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.expression);
+  },
+);
 
 /** A PKI role defined by a Common Expression Language (CEL) program. */
 export interface CelRole {
@@ -764,33 +1710,89 @@ export interface CelRole {
   readonly variables: readonly CelVariable[];
   readonly expression: string;
 }
-export const celRoleCodec: wire.MessageCodec<CelRole> = wire.message({
-  variables: wire.repeatedEmbed(1, celVariableCodec),
-  expression: wire.text(2),
-});
+export const celRoleCodec: wire.MessageCodec<CelRole> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CelRole> = {
+      variables: [],
+      expression: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.variables, celVariableCodec); break;
+        case 2: value.expression = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.variables, celVariableCodec);
+    writer.writeText(2, value.expression);
+  },
+);
 
 export interface CelRoleWritten {
   readonly name: string;
   readonly role: CelRole | undefined;
 }
-export const celRoleWrittenCodec: wire.MessageCodec<CelRoleWritten> = wire.message({
-  name: wire.text(1),
-  role: wire.embed(2, celRoleCodec),
-});
+export const celRoleWrittenCodec: wire.MessageCodec<CelRoleWritten> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CelRoleWritten> = {
+      name: '',
+      role: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.role = reader.readMessage(celRoleCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeMessage(2, value.role, celRoleCodec);
+  },
+);
 
 export interface CelRoleDeleted {
   readonly name: string;
 }
-export const celRoleDeletedCodec: wire.MessageCodec<CelRoleDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const celRoleDeletedCodec: wire.MessageCodec<CelRoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CelRoleDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export interface AcmeAccountsDeleted {
   readonly ids: readonly string[];
 }
-export const acmeAccountsDeletedCodec: wire.MessageCodec<AcmeAccountsDeleted> = wire.message({
-  ids: wire.repeatedText(1),
-});
+export const acmeAccountsDeletedCodec: wire.MessageCodec<AcmeAccountsDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AcmeAccountsDeleted> = {
+      ids: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.ids); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.ids);
+  },
+);
 
 /** Settings and position of the scan for expiring certificates. Used both in the log and in the state. */
 export interface ExpiryScan {
@@ -808,16 +1810,43 @@ export interface ExpiryScan {
   /** Time of the next scan for expiring certificates and issuers, or 0 if expiry events are disabled. */
   readonly dueMs: number;
 }
-export const expiryScanCodec: wire.MessageCodec<ExpiryScan> = wire.message({
-  certificateNoticeSeconds: wire.uint(1),
-  issuerNoticeSeconds: wire.uint(2),
-  roles: wire.repeatedText(3),
-  fromSeconds: wire.uint(4),
-  untilSeconds: wire.uint(5),
-  cursor: wire.text(6),
-  issuersDueMs: wire.uint(7),
-  dueMs: wire.uint(8),
-});
+export const expiryScanCodec: wire.MessageCodec<ExpiryScan> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ExpiryScan> = {
+      certificateNoticeSeconds: 0,
+      issuerNoticeSeconds: 0,
+      roles: [],
+      fromSeconds: 0,
+      untilSeconds: 0,
+      cursor: '',
+      issuersDueMs: 0,
+      dueMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.certificateNoticeSeconds = reader.readUint(); break;
+        case 2: value.issuerNoticeSeconds = reader.readUint(); break;
+        case 3: reader.readRepeatedText(value.roles); break;
+        case 4: value.fromSeconds = reader.readUint(); break;
+        case 5: value.untilSeconds = reader.readUint(); break;
+        case 6: value.cursor = reader.readText(); break;
+        case 7: value.issuersDueMs = reader.readUint(); break;
+        case 8: value.dueMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.certificateNoticeSeconds);
+    writer.writeUint(2, value.issuerNoticeSeconds);
+    writer.writeRepeatedText(3, value.roles);
+    writer.writeUint(4, value.fromSeconds);
+    writer.writeUint(5, value.untilSeconds);
+    writer.writeText(6, value.cursor);
+    writer.writeUint(7, value.issuersDueMs);
+    writer.writeUint(8, value.dueMs);
+  },
+);
 
 /** Revokes a stored certificate with the time of its revocation in the source Vault. */
 export interface RevocationImported {
@@ -827,12 +1856,31 @@ export interface RevocationImported {
   /** Never earlier than the issuer's previous revocation. */
   readonly revokedAtMs: number;
 }
-export const revocationImportedCodec: wire.MessageCodec<RevocationImported> = wire.message({
-  serial: wire.text(1),
-  issuerId: wire.text(2),
-  notAfterSeconds: wire.uint(3),
-  revokedAtMs: wire.uint(4),
-});
+export const revocationImportedCodec: wire.MessageCodec<RevocationImported> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RevocationImported> = {
+      serial: '',
+      issuerId: '',
+      notAfterSeconds: 0,
+      revokedAtMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.serial = reader.readText(); break;
+        case 2: value.issuerId = reader.readText(); break;
+        case 3: value.notAfterSeconds = reader.readUint(); break;
+        case 4: value.revokedAtMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.serial);
+    writer.writeText(2, value.issuerId);
+    writer.writeUint(3, value.notAfterSeconds);
+    writer.writeUint(4, value.revokedAtMs);
+  },
+);
 
 /** Settings of automatic CA rotation. Stored at `config/rotation`. */
 export interface RotationConfig {
@@ -844,12 +1892,31 @@ export interface RotationConfig {
   /** The external key of the next successor. It stays set after its use. */
   readonly nextExternalKeyRef: string;
 }
-export const rotationConfigCodec: wire.MessageCodec<RotationConfig> = wire.message({
-  isEnabled: wire.bool(1),
-  ttlSeconds: wire.uint(2),
-  parent: wire.text(3),
-  nextExternalKeyRef: wire.text(4),
-});
+export const rotationConfigCodec: wire.MessageCodec<RotationConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RotationConfig> = {
+      isEnabled: false,
+      ttlSeconds: 0,
+      parent: '',
+      nextExternalKeyRef: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.isEnabled = reader.readBool(); break;
+        case 2: value.ttlSeconds = reader.readUint(); break;
+        case 3: value.parent = reader.readText(); break;
+        case 4: value.nextExternalKeyRef = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBool(1, value.isEnabled);
+    writer.writeUint(2, value.ttlSeconds);
+    writer.writeText(3, value.parent);
+    writer.writeText(4, value.nextExternalKeyRef);
+  },
+);
 
 export interface RotationSuccessor {
   readonly keyId: string;
@@ -860,12 +1927,31 @@ export interface RotationSuccessor {
   /** DER-encoded CSR for an external CA. */
   readonly csr: Uint8Array;
 }
-export const rotationSuccessorCodec: wire.MessageCodec<RotationSuccessor> = wire.message({
-  keyId: wire.text(1),
-  issuerId: wire.text(2),
-  predecessorId: wire.text(3),
-  csr: wire.bytes(4),
-});
+export const rotationSuccessorCodec: wire.MessageCodec<RotationSuccessor> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RotationSuccessor> = {
+      keyId: '',
+      issuerId: '',
+      predecessorId: '',
+      csr: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keyId = reader.readText(); break;
+        case 2: value.issuerId = reader.readText(); break;
+        case 3: value.predecessorId = reader.readText(); break;
+        case 4: value.csr = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.keyId);
+    writer.writeText(2, value.issuerId);
+    writer.writeText(3, value.predecessorId);
+    writer.writeBytes(4, value.csr);
+  },
+);
 
 export interface RotationRetirement {
   readonly issuerId: string;
@@ -873,11 +1959,28 @@ export interface RotationRetirement {
   readonly keyId: string;
   readonly notAfterMs: number;
 }
-export const rotationRetirementCodec: wire.MessageCodec<RotationRetirement> = wire.message({
-  issuerId: wire.text(1),
-  keyId: wire.text(2),
-  notAfterMs: wire.uint(3),
-});
+export const rotationRetirementCodec: wire.MessageCodec<RotationRetirement> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RotationRetirement> = {
+      issuerId: '',
+      keyId: '',
+      notAfterMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.issuerId = reader.readText(); break;
+        case 2: value.keyId = reader.readText(); break;
+        case 3: value.notAfterMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.issuerId);
+    writer.writeText(2, value.keyId);
+    writer.writeUint(3, value.notAfterMs);
+  },
+);
 
 export interface RotationTaint {
   readonly issuerId: string;
@@ -885,11 +1988,28 @@ export interface RotationTaint {
   /** Time at which the issuer is revoked. It is 0 until the issuer has been replaced. */
   readonly revokeAtMs: number;
 }
-export const rotationTaintCodec: wire.MessageCodec<RotationTaint> = wire.message({
-  issuerId: wire.text(1),
-  graceSeconds: wire.uint(2),
-  revokeAtMs: wire.uint(3),
-});
+export const rotationTaintCodec: wire.MessageCodec<RotationTaint> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RotationTaint> = {
+      issuerId: '',
+      graceSeconds: 0,
+      revokeAtMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.issuerId = reader.readText(); break;
+        case 2: value.graceSeconds = reader.readUint(); break;
+        case 3: value.revokeAtMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.issuerId);
+    writer.writeUint(2, value.graceSeconds);
+    writer.writeUint(3, value.revokeAtMs);
+  },
+);
 
 /** The state of automatic CA rotation. Stored at `rotation`. The current CA is always the default issuer. */
 export interface RotationProgress {
@@ -905,14 +2025,37 @@ export interface RotationProgress {
   /** Whether an operator must name the external key of the successor. */
   readonly awaitsKey: boolean;
 }
-export const rotationProgressCodec: wire.MessageCodec<RotationProgress> = wire.message({
-  next: wire.embed(1, rotationSuccessorCodec),
-  retirements: wire.repeatedEmbed(2, rotationRetirementCodec),
-  taints: wire.repeatedEmbed(3, rotationTaintCodec),
-  problem: wire.text(4),
-  dueMs: wire.uint(5),
-  awaitsKey: wire.bool(6),
-});
+export const rotationProgressCodec: wire.MessageCodec<RotationProgress> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RotationProgress> = {
+      next: undefined,
+      retirements: [],
+      taints: [],
+      problem: '',
+      dueMs: 0,
+      awaitsKey: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.next = reader.readMessage(rotationSuccessorCodec); break;
+        case 2: reader.readRepeatedMessage(value.retirements, rotationRetirementCodec); break;
+        case 3: reader.readRepeatedMessage(value.taints, rotationTaintCodec); break;
+        case 4: value.problem = reader.readText(); break;
+        case 5: value.dueMs = reader.readUint(); break;
+        case 6: value.awaitsKey = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.next, rotationSuccessorCodec);
+    writer.writeRepeatedMessage(2, value.retirements, rotationRetirementCodec);
+    writer.writeRepeatedMessage(3, value.taints, rotationTaintCodec);
+    writer.writeText(4, value.problem);
+    writer.writeUint(5, value.dueMs);
+    writer.writeBool(6, value.awaitsKey);
+  },
+);
 
 /**
  * Allows another mount to obtain intermediate CA certificates. Stored at `delegation/<name>`. The field names are those
@@ -944,45 +2087,126 @@ export interface Delegation {
   readonly ext_key_usage: readonly string[];
   readonly ext_key_usage_oids: readonly string[];
 }
-export const delegationCodec: wire.MessageCodec<Delegation> = wire.message({
-  mount: wire.text(1),
-  accessor: wire.text(2),
-  max_ttl: wire.uint(3),
-  common_name: wire.text(4),
-  ou: wire.repeatedText(5),
-  organization: wire.repeatedText(6),
-  country: wire.repeatedText(7),
-  locality: wire.repeatedText(8),
-  province: wire.repeatedText(9),
-  max_path_length: wire.optionalUint(10),
-  permitted_dns_domains: wire.repeatedText(11),
-  excluded_dns_domains: wire.repeatedText(12),
-  permitted_ip_ranges: wire.repeatedText(13),
-  excluded_ip_ranges: wire.repeatedText(14),
-  permitted_email_addresses: wire.repeatedText(15),
-  excluded_email_addresses: wire.repeatedText(16),
-  permitted_uri_domains: wire.repeatedText(17),
-  excluded_uri_domains: wire.repeatedText(18),
-  key_usage: wire.repeatedText(19),
-  ext_key_usage: wire.repeatedText(20),
-  ext_key_usage_oids: wire.repeatedText(21),
-});
+export const delegationCodec: wire.MessageCodec<Delegation> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Delegation> = {
+      mount: '',
+      accessor: '',
+      max_ttl: 0,
+      common_name: '',
+      ou: [],
+      organization: [],
+      country: [],
+      locality: [],
+      province: [],
+      max_path_length: undefined,
+      permitted_dns_domains: [],
+      excluded_dns_domains: [],
+      permitted_ip_ranges: [],
+      excluded_ip_ranges: [],
+      permitted_email_addresses: [],
+      excluded_email_addresses: [],
+      permitted_uri_domains: [],
+      excluded_uri_domains: [],
+      key_usage: [],
+      ext_key_usage: [],
+      ext_key_usage_oids: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        case 2: value.accessor = reader.readText(); break;
+        case 3: value.max_ttl = reader.readUint(); break;
+        case 4: value.common_name = reader.readText(); break;
+        case 5: reader.readRepeatedText(value.ou); break;
+        case 6: reader.readRepeatedText(value.organization); break;
+        case 7: reader.readRepeatedText(value.country); break;
+        case 8: reader.readRepeatedText(value.locality); break;
+        case 9: reader.readRepeatedText(value.province); break;
+        case 10: value.max_path_length = reader.readUint(); break;
+        case 11: reader.readRepeatedText(value.permitted_dns_domains); break;
+        case 12: reader.readRepeatedText(value.excluded_dns_domains); break;
+        case 13: reader.readRepeatedText(value.permitted_ip_ranges); break;
+        case 14: reader.readRepeatedText(value.excluded_ip_ranges); break;
+        case 15: reader.readRepeatedText(value.permitted_email_addresses); break;
+        case 16: reader.readRepeatedText(value.excluded_email_addresses); break;
+        case 17: reader.readRepeatedText(value.permitted_uri_domains); break;
+        case 18: reader.readRepeatedText(value.excluded_uri_domains); break;
+        case 19: reader.readRepeatedText(value.key_usage); break;
+        case 20: reader.readRepeatedText(value.ext_key_usage); break;
+        case 21: reader.readRepeatedText(value.ext_key_usage_oids); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+    writer.writeText(2, value.accessor);
+    writer.writeUint(3, value.max_ttl);
+    writer.writeText(4, value.common_name);
+    writer.writeRepeatedText(5, value.ou);
+    writer.writeRepeatedText(6, value.organization);
+    writer.writeRepeatedText(7, value.country);
+    writer.writeRepeatedText(8, value.locality);
+    writer.writeRepeatedText(9, value.province);
+    writer.writeOptionalUint(10, value.max_path_length);
+    writer.writeRepeatedText(11, value.permitted_dns_domains);
+    writer.writeRepeatedText(12, value.excluded_dns_domains);
+    writer.writeRepeatedText(13, value.permitted_ip_ranges);
+    writer.writeRepeatedText(14, value.excluded_ip_ranges);
+    writer.writeRepeatedText(15, value.permitted_email_addresses);
+    writer.writeRepeatedText(16, value.excluded_email_addresses);
+    writer.writeRepeatedText(17, value.permitted_uri_domains);
+    writer.writeRepeatedText(18, value.excluded_uri_domains);
+    writer.writeRepeatedText(19, value.key_usage);
+    writer.writeRepeatedText(20, value.ext_key_usage);
+    writer.writeRepeatedText(21, value.ext_key_usage_oids);
+  },
+);
 
 export interface DelegationWritten {
   readonly name: string;
   readonly delegation: Delegation | undefined;
 }
-export const delegationWrittenCodec: wire.MessageCodec<DelegationWritten> = wire.message({
-  name: wire.text(1),
-  delegation: wire.embed(2, delegationCodec),
-});
+export const delegationWrittenCodec: wire.MessageCodec<DelegationWritten> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DelegationWritten> = {
+      name: '',
+      delegation: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.delegation = reader.readMessage(delegationCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeMessage(2, value.delegation, delegationCodec);
+  },
+);
 
 export interface DelegationDeleted {
   readonly name: string;
 }
-export const delegationDeletedCodec: wire.MessageCodec<DelegationDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const delegationDeletedCodec: wire.MessageCodec<DelegationDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DelegationDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** A CRL of an issuer with an external key. Stored at `signed-crl/<issuer>/<scope>`. */
 export interface CrlSigned {
@@ -1000,16 +2224,43 @@ export interface CrlSigned {
   /** For each source of entries, the sequence number of the last revocation that the CRL covers. */
   readonly lastOrdinals: readonly number[];
 }
-export const crlSignedCodec: wire.MessageCodec<CrlSigned> = wire.message({
-  issuerId: wire.text(1),
-  scope: wire.text(2),
-  der: wire.bytes(3),
-  refusal: wire.text(4),
-  signedAtMs: wire.uint(5),
-  nextUpdateMs: wire.uint(6),
-  contentHash: wire.text(7),
-  lastOrdinals: wire.repeatedUint(8),
-});
+export const crlSignedCodec: wire.MessageCodec<CrlSigned> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CrlSigned> = {
+      issuerId: '',
+      scope: '',
+      der: wire.noBytes,
+      refusal: '',
+      signedAtMs: 0,
+      nextUpdateMs: 0,
+      contentHash: '',
+      lastOrdinals: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.issuerId = reader.readText(); break;
+        case 2: value.scope = reader.readText(); break;
+        case 3: value.der = reader.readBytes(); break;
+        case 4: value.refusal = reader.readText(); break;
+        case 5: value.signedAtMs = reader.readUint(); break;
+        case 6: value.nextUpdateMs = reader.readUint(); break;
+        case 7: value.contentHash = reader.readText(); break;
+        case 8: reader.readRepeatedUint(value.lastOrdinals); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.issuerId);
+    writer.writeText(2, value.scope);
+    writer.writeBytes(3, value.der);
+    writer.writeText(4, value.refusal);
+    writer.writeUint(5, value.signedAtMs);
+    writer.writeUint(6, value.nextUpdateMs);
+    writer.writeText(7, value.contentHash);
+    writer.writeRepeatedUint(8, value.lastOrdinals);
+  },
+);
 
 /**
  * The state of the timer that signs CRLs with external keys. Stored at `crl-signing`, if the mount ever had such a key.
@@ -1026,13 +2277,34 @@ export interface CrlSigning {
   /** Time of the next run, or 0 if none is needed. */
   readonly dueMs: number;
 }
-export const crlSigningCodec: wire.MessageCodec<CrlSigning> = wire.message({
-  changeCount: wire.uint(1),
-  problem: wire.text(2),
-  failingSinceMs: wire.uint(3),
-  isBudgetLow: wire.bool(4),
-  dueMs: wire.uint(5),
-});
+export const crlSigningCodec: wire.MessageCodec<CrlSigning> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CrlSigning> = {
+      changeCount: 0,
+      problem: '',
+      failingSinceMs: 0,
+      isBudgetLow: false,
+      dueMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.changeCount = reader.readUint(); break;
+        case 2: value.problem = reader.readText(); break;
+        case 3: value.failingSinceMs = reader.readUint(); break;
+        case 4: value.isBudgetLow = reader.readBool(); break;
+        case 5: value.dueMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.changeCount);
+    writer.writeText(2, value.problem);
+    writer.writeUint(3, value.failingSinceMs);
+    writer.writeBool(4, value.isBudgetLow);
+    writer.writeUint(5, value.dueMs);
+  },
+);
 
 /** The validity of the last certificate that a delegation has obtained. Stored at `child-ca/<name>`. */
 export interface ChildCertified {
@@ -1041,28 +2313,73 @@ export interface ChildCertified {
   readonly startMs: number;
   readonly endMs: number;
 }
-export const childCertifiedCodec: wire.MessageCodec<ChildCertified> = wire.message({
-  name: wire.text(1),
-  startMs: wire.uint(2),
-  endMs: wire.uint(3),
-});
+export const childCertifiedCodec: wire.MessageCodec<ChildCertified> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ChildCertified> = {
+      name: '',
+      startMs: 0,
+      endMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.startMs = reader.readUint(); break;
+        case 3: value.endMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeUint(2, value.startMs);
+    writer.writeUint(3, value.endMs);
+  },
+);
 
 /** Sets the timer that deletes a service's certificate. */
 export interface CertificateRetained {
   readonly serial: string;
   readonly untilMs: number;
 }
-export const certificateRetainedCodec: wire.MessageCodec<CertificateRetained> = wire.message({
-  serial: wire.text(1),
-  untilMs: wire.uint(2),
-});
+export const certificateRetainedCodec: wire.MessageCodec<CertificateRetained> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CertificateRetained> = {
+      serial: '',
+      untilMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.serial = reader.readText(); break;
+        case 2: value.untilMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.serial);
+    writer.writeUint(2, value.untilMs);
+  },
+);
 
 export interface CertificateDeleted {
   readonly serial: string;
 }
-export const certificateDeletedCodec: wire.MessageCodec<CertificateDeleted> = wire.message({
-  serial: wire.text(1),
-});
+export const certificateDeletedCodec: wire.MessageCodec<CertificateDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CertificateDeleted> = {
+      serial: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.serial = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.serial);
+  },
+);
 
 export type PkiFact =
   | ({ readonly type: 'roleWritten' } & RoleWritten)
@@ -1108,7 +2425,7 @@ export type PkiFact =
   | ({ readonly type: 'childCertified' } & ChildCertified)
   | ({ readonly type: 'certificateRetained' } & CertificateRetained)
   | ({ readonly type: 'certificateDeleted' } & CertificateDeleted);
-export const pkiFacts: wire.Codec<PkiFact> = wire.createFactCodec({
+export const pkiFacts: wire.Codec<PkiFact> = /* @__PURE__ */ wire.createFactCodec({
   roleWritten: [1, roleWrittenCodec],
   roleDeleted: [2, roleDeletedCodec],
   certificateIssued: [4, certificateIssuedCodec],
@@ -1174,16 +2491,43 @@ export interface Certificate {
   /** The links of the requester. Empty for a CA or an imported certificate. */
   readonly links: readonly Link[];
 }
-export const certificateCodec: wire.MessageCodec<Certificate> = wire.message({
-  certificate: wire.bytes(1),
-  issuerId: wire.text(2),
-  notAfterSeconds: wire.uint(3),
-  revokedAtMs: wire.optionalUint(4),
-  revocation: wire.uint(5),
-  role: wire.text(6),
-  names: wire.repeatedText(7),
-  links: wire.repeatedEmbed(8, linkCodec),
-});
+export const certificateCodec: wire.MessageCodec<Certificate> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Certificate> = {
+      certificate: wire.noBytes,
+      issuerId: '',
+      notAfterSeconds: 0,
+      revokedAtMs: undefined,
+      revocation: 0,
+      role: '',
+      names: [],
+      links: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.certificate = reader.readBytes(); break;
+        case 2: value.issuerId = reader.readText(); break;
+        case 3: value.notAfterSeconds = reader.readUint(); break;
+        case 4: value.revokedAtMs = reader.readUint(); break;
+        case 5: value.revocation = reader.readUint(); break;
+        case 6: value.role = reader.readText(); break;
+        case 7: reader.readRepeatedText(value.names); break;
+        case 8: reader.readRepeatedMessage(value.links, linkCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBytes(1, value.certificate);
+    writer.writeText(2, value.issuerId);
+    writer.writeUint(3, value.notAfterSeconds);
+    writer.writeOptionalUint(4, value.revokedAtMs);
+    writer.writeUint(5, value.revocation);
+    writer.writeText(6, value.role);
+    writer.writeRepeatedText(7, value.names);
+    writer.writeRepeatedMessage(8, value.links, linkCodec);
+  },
+);
 
 /** CRL configuration, stored at `config/crl`. */
 export interface CrlConfig {
@@ -1196,9 +2540,28 @@ export interface CrlConfig {
   readonly changedAtMs: number;
   readonly settings: CrlSettings | undefined;
 }
-export const crlConfigCodec: wire.MessageCodec<CrlConfig> = wire.message({
-  expirySeconds: wire.uint(1),
-  generation: wire.uint(2),
-  changedAtMs: wire.uint(3),
-  settings: wire.embed(4, crlSettingsCodec),
-});
+export const crlConfigCodec: wire.MessageCodec<CrlConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CrlConfig> = {
+      expirySeconds: 0,
+      generation: 0,
+      changedAtMs: 0,
+      settings: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.expirySeconds = reader.readUint(); break;
+        case 2: value.generation = reader.readUint(); break;
+        case 3: value.changedAtMs = reader.readUint(); break;
+        case 4: value.settings = reader.readMessage(crlSettingsCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.expirySeconds);
+    writer.writeUint(2, value.generation);
+    writer.writeUint(3, value.changedAtMs);
+    writer.writeMessage(4, value.settings, crlSettingsCodec);
+  },
+);

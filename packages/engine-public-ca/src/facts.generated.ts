@@ -19,25 +19,69 @@ export interface Account {
   /** The address that the CA has. */
   readonly registeredEmail: string;
 }
-export const accountCodec: wire.MessageCodec<Account> = wire.message({
-  name: wire.text(1),
-  directoryUrl: wire.text(2),
-  caCertificate: wire.text(3),
-  email: wire.text(4),
-  eabKeyId: wire.text(5),
-  eabHmacKey: wire.secretBytes(6),
-  duplicateLimit: wire.uint(7),
-  pkcs8: wire.secretBytes(8),
-  url: wire.text(9),
-  registeredEmail: wire.text(10),
-});
+export const accountCodec: wire.MessageCodec<Account> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Account> = {
+      name: '',
+      directoryUrl: '',
+      caCertificate: '',
+      email: '',
+      eabKeyId: '',
+      eabHmacKey: wire.createEmptySecret(),
+      duplicateLimit: 0,
+      pkcs8: wire.createEmptySecret(),
+      url: '',
+      registeredEmail: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.directoryUrl = reader.readText(); break;
+        case 3: value.caCertificate = reader.readText(); break;
+        case 4: value.email = reader.readText(); break;
+        case 5: value.eabKeyId = reader.readText(); break;
+        case 6: value.eabHmacKey = reader.readSecret(); break;
+        case 7: value.duplicateLimit = reader.readUint(); break;
+        case 8: value.pkcs8 = reader.readSecret(); break;
+        case 9: value.url = reader.readText(); break;
+        case 10: value.registeredEmail = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.directoryUrl);
+    writer.writeText(3, value.caCertificate);
+    writer.writeText(4, value.email);
+    writer.writeText(5, value.eabKeyId);
+    writer.writeSecret(6, value.eabHmacKey);
+    writer.writeUint(7, value.duplicateLimit);
+    writer.writeSecret(8, value.pkcs8);
+    writer.writeText(9, value.url);
+    writer.writeText(10, value.registeredEmail);
+  },
+);
 
 export interface ObjectDeleted {
   readonly name: string;
 }
-export const objectDeletedCodec: wire.MessageCodec<ObjectDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const objectDeletedCodec: wire.MessageCodec<ObjectDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ObjectDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export interface Zone {
   /** The zone's apex. */
@@ -56,21 +100,58 @@ export interface Zone {
   readonly endpoint: string;
   readonly region: string;
 }
-export const zoneCodec: wire.MessageCodec<Zone> = wire.message({
-  name: wire.text(1),
-  provider: wire.text(2),
-  checkServers: wire.repeatedText(3),
-  propagationDelaySeconds: wire.uint(4),
-  server: wire.text(5),
-  tsigName: wire.text(6),
-  tsigAlgorithm: wire.text(7),
-  tsigSecret: wire.secretBytes(8),
-  hostedZoneId: wire.text(9),
-  accessKey: wire.text(10),
-  secretKey: wire.secretBytes(11),
-  endpoint: wire.text(12),
-  region: wire.text(13),
-});
+export const zoneCodec: wire.MessageCodec<Zone> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Zone> = {
+      name: '',
+      provider: '',
+      checkServers: [],
+      propagationDelaySeconds: 0,
+      server: '',
+      tsigName: '',
+      tsigAlgorithm: '',
+      tsigSecret: wire.createEmptySecret(),
+      hostedZoneId: '',
+      accessKey: '',
+      secretKey: wire.createEmptySecret(),
+      endpoint: '',
+      region: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.provider = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.checkServers); break;
+        case 4: value.propagationDelaySeconds = reader.readUint(); break;
+        case 5: value.server = reader.readText(); break;
+        case 6: value.tsigName = reader.readText(); break;
+        case 7: value.tsigAlgorithm = reader.readText(); break;
+        case 8: value.tsigSecret = reader.readSecret(); break;
+        case 9: value.hostedZoneId = reader.readText(); break;
+        case 10: value.accessKey = reader.readText(); break;
+        case 11: value.secretKey = reader.readSecret(); break;
+        case 12: value.endpoint = reader.readText(); break;
+        case 13: value.region = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.provider);
+    writer.writeRepeatedText(3, value.checkServers);
+    writer.writeUint(4, value.propagationDelaySeconds);
+    writer.writeText(5, value.server);
+    writer.writeText(6, value.tsigName);
+    writer.writeText(7, value.tsigAlgorithm);
+    writer.writeSecret(8, value.tsigSecret);
+    writer.writeText(9, value.hostedZoneId);
+    writer.writeText(10, value.accessKey);
+    writer.writeSecret(11, value.secretKey);
+    writer.writeText(12, value.endpoint);
+    writer.writeText(13, value.region);
+  },
+);
 
 export interface Role {
   readonly name: string;
@@ -82,26 +163,68 @@ export interface Role {
   readonly resolvers: readonly string[];
   readonly profile: string;
 }
-export const roleCodec: wire.MessageCodec<Role> = wire.message({
-  name: wire.text(1),
-  account: wire.text(2),
-  allowedDomains: wire.repeatedText(3),
-  allowSubdomains: wire.bool(4),
-  allowWildcards: wire.bool(5),
-  allowedCnameDomains: wire.repeatedText(6),
-  resolvers: wire.repeatedText(7),
-  profile: wire.text(8),
-});
+export const roleCodec: wire.MessageCodec<Role> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Role> = {
+      name: '',
+      account: '',
+      allowedDomains: [],
+      allowSubdomains: false,
+      allowWildcards: false,
+      allowedCnameDomains: [],
+      resolvers: [],
+      profile: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.account = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.allowedDomains); break;
+        case 4: value.allowSubdomains = reader.readBool(); break;
+        case 5: value.allowWildcards = reader.readBool(); break;
+        case 6: reader.readRepeatedText(value.allowedCnameDomains); break;
+        case 7: reader.readRepeatedText(value.resolvers); break;
+        case 8: value.profile = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.account);
+    writer.writeRepeatedText(3, value.allowedDomains);
+    writer.writeBool(4, value.allowSubdomains);
+    writer.writeBool(5, value.allowWildcards);
+    writer.writeRepeatedText(6, value.allowedCnameDomains);
+    writer.writeRepeatedText(7, value.resolvers);
+    writer.writeText(8, value.profile);
+  },
+);
 
 export interface PrivateKey {
   /** A value of the field `key_type`, such as "ec-256". */
   readonly keyType: string;
   readonly pkcs8: Secret;
 }
-export const privateKeyCodec: wire.MessageCodec<PrivateKey> = wire.message({
-  keyType: wire.text(1),
-  pkcs8: wire.secretBytes(2),
-});
+export const privateKeyCodec: wire.MessageCodec<PrivateKey> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<PrivateKey> = {
+      keyType: '',
+      pkcs8: wire.createEmptySecret(),
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keyType = reader.readText(); break;
+        case 2: value.pkcs8 = reader.readSecret(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.keyType);
+    writer.writeSecret(2, value.pkcs8);
+  },
+);
 
 /** The response to a dns-01 challenge (RFC 8555, section 8.4). */
 export interface TxtValue {
@@ -109,11 +232,28 @@ export interface TxtValue {
   readonly name: string;
   readonly value: string;
 }
-export const txtValueCodec: wire.MessageCodec<TxtValue> = wire.message({
-  zone: wire.text(1),
-  name: wire.text(2),
-  value: wire.text(3),
-});
+export const txtValueCodec: wire.MessageCodec<TxtValue> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TxtValue> = {
+      zone: '',
+      name: '',
+      value: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.zone = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        case 3: value.value = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.zone);
+    writer.writeText(2, value.name);
+    writer.writeText(3, value.value);
+  },
+);
 
 export interface Authorization {
   readonly url: string;
@@ -122,11 +262,28 @@ export interface Authorization {
   /** Absent until the authorization is read, and if the CA has already validated the name. */
   readonly txt: TxtValue | undefined;
 }
-export const authorizationCodec: wire.MessageCodec<Authorization> = wire.message({
-  url: wire.text(1),
-  stage: wire.uint(2),
-  txt: wire.embed(3, txtValueCodec),
-});
+export const authorizationCodec: wire.MessageCodec<Authorization> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Authorization> = {
+      url: '',
+      stage: 0,
+      txt: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.url = reader.readText(); break;
+        case 2: value.stage = reader.readUint(); break;
+        case 3: value.txt = reader.readMessage(txtValueCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.url);
+    writer.writeUint(2, value.stage);
+    writer.writeMessage(3, value.txt, txtValueCodec);
+  },
+);
 
 /** An order that the CA has created (RFC 8555, section 7.1.3). */
 export interface Order {
@@ -138,14 +295,37 @@ export interface Order {
   /** Set before the CSR is sent. */
   readonly isFinalizing: boolean;
 }
-export const orderCodec: wire.MessageCodec<Order> = wire.message({
-  url: wire.text(1),
-  accountUrl: wire.text(2),
-  names: wire.repeatedText(3),
-  key: wire.embed(4, privateKeyCodec),
-  authorizations: wire.repeatedEmbed(5, authorizationCodec),
-  isFinalizing: wire.bool(6),
-});
+export const orderCodec: wire.MessageCodec<Order> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Order> = {
+      url: '',
+      accountUrl: '',
+      names: [],
+      key: undefined,
+      authorizations: [],
+      isFinalizing: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.url = reader.readText(); break;
+        case 2: value.accountUrl = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.names); break;
+        case 4: value.key = reader.readMessage(privateKeyCodec); break;
+        case 5: reader.readRepeatedMessage(value.authorizations, authorizationCodec); break;
+        case 6: value.isFinalizing = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.url);
+    writer.writeText(2, value.accountUrl);
+    writer.writeRepeatedText(3, value.names);
+    writer.writeMessage(4, value.key, privateKeyCodec);
+    writer.writeRepeatedMessage(5, value.authorizations, authorizationCodec);
+    writer.writeBool(6, value.isFinalizing);
+  },
+);
 
 /** A declared certificate, and the progress of its renewal. */
 export interface Certificate {
@@ -178,26 +358,73 @@ export interface Certificate {
   /** When the zones' propagation delays end. */
   readonly answerMs: number;
 }
-export const certificateCodec: wire.MessageCodec<Certificate> = wire.message({
-  name: wire.text(1),
-  names: wire.repeatedText(2),
-  keyType: wire.text(3),
-  order: wire.embed(4, orderCodec),
-  neededMs: wire.uint(5),
-  isRequested: wire.bool(6),
-  skipsBackoff: wire.bool(7),
-  renewMs: wire.uint(8),
-  windowStartMs: wire.uint(9),
-  windowEndMs: wire.uint(10),
-  windowCheckMs: wire.uint(11),
-  nextStepMs: wire.uint(12),
-  retries: wire.uint(13),
-  waitingFor: wire.text(14),
-  lastError: wire.text(15),
-  rollbackIndex: wire.uint(16),
-  orderStartedMs: wire.uint(17),
-  answerMs: wire.uint(18),
-});
+export const certificateCodec: wire.MessageCodec<Certificate> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Certificate> = {
+      name: '',
+      names: [],
+      keyType: '',
+      order: undefined,
+      neededMs: 0,
+      isRequested: false,
+      skipsBackoff: false,
+      renewMs: 0,
+      windowStartMs: 0,
+      windowEndMs: 0,
+      windowCheckMs: 0,
+      nextStepMs: 0,
+      retries: 0,
+      waitingFor: '',
+      lastError: '',
+      rollbackIndex: 0,
+      orderStartedMs: 0,
+      answerMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.names); break;
+        case 3: value.keyType = reader.readText(); break;
+        case 4: value.order = reader.readMessage(orderCodec); break;
+        case 5: value.neededMs = reader.readUint(); break;
+        case 6: value.isRequested = reader.readBool(); break;
+        case 7: value.skipsBackoff = reader.readBool(); break;
+        case 8: value.renewMs = reader.readUint(); break;
+        case 9: value.windowStartMs = reader.readUint(); break;
+        case 10: value.windowEndMs = reader.readUint(); break;
+        case 11: value.windowCheckMs = reader.readUint(); break;
+        case 12: value.nextStepMs = reader.readUint(); break;
+        case 13: value.retries = reader.readUint(); break;
+        case 14: value.waitingFor = reader.readText(); break;
+        case 15: value.lastError = reader.readText(); break;
+        case 16: value.rollbackIndex = reader.readUint(); break;
+        case 17: value.orderStartedMs = reader.readUint(); break;
+        case 18: value.answerMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeRepeatedText(2, value.names);
+    writer.writeText(3, value.keyType);
+    writer.writeMessage(4, value.order, orderCodec);
+    writer.writeUint(5, value.neededMs);
+    writer.writeBool(6, value.isRequested);
+    writer.writeBool(7, value.skipsBackoff);
+    writer.writeUint(8, value.renewMs);
+    writer.writeUint(9, value.windowStartMs);
+    writer.writeUint(10, value.windowEndMs);
+    writer.writeUint(11, value.windowCheckMs);
+    writer.writeUint(12, value.nextStepMs);
+    writer.writeUint(13, value.retries);
+    writer.writeText(14, value.waitingFor);
+    writer.writeText(15, value.lastError);
+    writer.writeUint(16, value.rollbackIndex);
+    writer.writeUint(17, value.orderStartedMs);
+    writer.writeUint(18, value.answerMs);
+  },
+);
 
 /** The public summary of an issued certificate. */
 export interface Version {
@@ -211,15 +438,40 @@ export interface Version {
   /** True if the version was added to the RevocationList. Otherwise it is added when it is dropped. */
   readonly isRevocationScheduled: boolean;
 }
-export const versionCodec: wire.MessageCodec<Version> = wire.message({
-  version: wire.uint(1),
-  publishedMs: wire.uint(2),
-  notBeforeMs: wire.uint(3),
-  notAfterMs: wire.uint(4),
-  serial: wire.text(5),
-  isCompromised: wire.bool(6),
-  isRevocationScheduled: wire.bool(7),
-});
+export const versionCodec: wire.MessageCodec<Version> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Version> = {
+      version: 0,
+      publishedMs: 0,
+      notBeforeMs: 0,
+      notAfterMs: 0,
+      serial: '',
+      isCompromised: false,
+      isRevocationScheduled: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.version = reader.readUint(); break;
+        case 2: value.publishedMs = reader.readUint(); break;
+        case 3: value.notBeforeMs = reader.readUint(); break;
+        case 4: value.notAfterMs = reader.readUint(); break;
+        case 5: value.serial = reader.readText(); break;
+        case 6: value.isCompromised = reader.readBool(); break;
+        case 7: value.isRevocationScheduled = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.version);
+    writer.writeUint(2, value.publishedMs);
+    writer.writeUint(3, value.notBeforeMs);
+    writer.writeUint(4, value.notAfterMs);
+    writer.writeText(5, value.serial);
+    writer.writeBool(6, value.isCompromised);
+    writer.writeBool(7, value.isRevocationScheduled);
+  },
+);
 
 /** The content of a version. */
 export interface IssuedCertificate {
@@ -233,26 +485,68 @@ export interface IssuedCertificate {
   /** The certificate's identifier in RFC 9773, section 4.1. Empty if it has no authority key identifier. */
   readonly renewalId: string;
 }
-export const issuedCertificateCodec: wire.MessageCodec<IssuedCertificate> = wire.message({
-  chain: wire.repeatedBytes(1),
-  key: wire.embed(2, privateKeyCodec),
-  names: wire.repeatedText(3),
-  account: wire.text(4),
-  accountUrl: wire.text(5),
-  directoryUrl: wire.text(6),
-  renewalId: wire.text(7),
-});
+export const issuedCertificateCodec: wire.MessageCodec<IssuedCertificate> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuedCertificate> = {
+      chain: [],
+      key: undefined,
+      names: [],
+      account: '',
+      accountUrl: '',
+      directoryUrl: '',
+      renewalId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedBytes(value.chain); break;
+        case 2: value.key = reader.readMessage(privateKeyCodec); break;
+        case 3: reader.readRepeatedText(value.names); break;
+        case 4: value.account = reader.readText(); break;
+        case 5: value.accountUrl = reader.readText(); break;
+        case 6: value.directoryUrl = reader.readText(); break;
+        case 7: value.renewalId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedBytes(1, value.chain);
+    writer.writeMessage(2, value.key, privateKeyCodec);
+    writer.writeRepeatedText(3, value.names);
+    writer.writeText(4, value.account);
+    writer.writeText(5, value.accountUrl);
+    writer.writeText(6, value.directoryUrl);
+    writer.writeText(7, value.renewalId);
+  },
+);
 
 export interface VersionPublished {
   readonly name: string;
   readonly version: Version | undefined;
   readonly issued: IssuedCertificate | undefined;
 }
-export const versionPublishedCodec: wire.MessageCodec<VersionPublished> = wire.message({
-  name: wire.text(1),
-  version: wire.embed(2, versionCodec),
-  issued: wire.embed(3, issuedCertificateCodec),
-});
+export const versionPublishedCodec: wire.MessageCodec<VersionPublished> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<VersionPublished> = {
+      name: '',
+      version: undefined,
+      issued: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.version = reader.readMessage(versionCodec); break;
+        case 3: value.issued = reader.readMessage(issuedCertificateCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeMessage(2, value.version, versionCodec);
+    writer.writeMessage(3, value.issued, issuedCertificateCodec);
+  },
+);
 
 /** Marks all versions of a certificate. */
 export interface VersionsCompromised {
@@ -260,10 +554,25 @@ export interface VersionsCompromised {
   /** When the versions are revoked even without a successor. 0 before fact version 15, which waits for one. */
   readonly revokeMs: number;
 }
-export const versionsCompromisedCodec: wire.MessageCodec<VersionsCompromised> = wire.message({
-  name: wire.text(1),
-  revokeMs: wire.uint(2),
-});
+export const versionsCompromisedCodec: wire.MessageCodec<VersionsCompromised> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<VersionsCompromised> = {
+      name: '',
+      revokeMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.revokeMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeUint(2, value.revokeMs);
+  },
+);
 
 /** An entry of a RevocationList has been revoked, or has expired. */
 export interface RevocationEnded {
@@ -271,10 +580,25 @@ export interface RevocationEnded {
   /** The entry's position in the list, from 0. */
   readonly index: number;
 }
-export const revocationEndedCodec: wire.MessageCodec<RevocationEnded> = wire.message({
-  name: wire.text(1),
-  index: wire.uint(2),
-});
+export const revocationEndedCodec: wire.MessageCodec<RevocationEnded> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RevocationEnded> = {
+      name: '',
+      index: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.index = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeUint(2, value.index);
+  },
+);
 
 /** The recent orders for one set of names at one CA. It outlives certificates, roles and accounts. */
 export interface OrderHistory {
@@ -288,29 +612,76 @@ export interface OrderHistory {
   /** When the certificates that count toward `duplicate_limit` were requested, oldest first. */
   readonly finalizedMs: readonly number[];
 }
-export const orderHistoryCodec: wire.MessageCodec<OrderHistory> = wire.message({
-  id: wire.text(1),
-  attempts: wire.uint(2),
-  attemptedMs: wire.uint(3),
-  retryAfterMs: wire.uint(4),
-  finalizedMs: wire.repeatedUint(5),
-});
+export const orderHistoryCodec: wire.MessageCodec<OrderHistory> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OrderHistory> = {
+      id: '',
+      attempts: 0,
+      attemptedMs: 0,
+      retryAfterMs: 0,
+      finalizedMs: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.attempts = reader.readUint(); break;
+        case 3: value.attemptedMs = reader.readUint(); break;
+        case 4: value.retryAfterMs = reader.readUint(); break;
+        case 5: reader.readRepeatedUint(value.finalizedMs); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeUint(2, value.attempts);
+    writer.writeUint(3, value.attemptedMs);
+    writer.writeUint(4, value.retryAfterMs);
+    writer.writeRepeatedUint(5, value.finalizedMs);
+  },
+);
 
 export interface TxtValueRemoved {
   /** The record's storage key, without its prefix. */
   readonly id: string;
 }
-export const txtValueRemovedCodec: wire.MessageCodec<TxtValueRemoved> = wire.message({
-  id: wire.text(1),
-});
+export const txtValueRemovedCodec: wire.MessageCodec<TxtValueRemoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TxtValueRemoved> = {
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+  },
+);
 
 /** The revocations of a certificate no longer wait for its next version. Since fact version 15. */
 export interface RevocationsReleased {
   readonly name: string;
 }
-export const revocationsReleasedCodec: wire.MessageCodec<RevocationsReleased> = wire.message({
-  name: wire.text(1),
-});
+export const revocationsReleasedCodec: wire.MessageCodec<RevocationsReleased> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RevocationsReleased> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export type PubliccaFact =
   | ({ readonly type: 'accountWritten' } & Account)
@@ -328,7 +699,7 @@ export type PubliccaFact =
   | ({ readonly type: 'historyDeleted' } & ObjectDeleted)
   | ({ readonly type: 'txtValueRemoved' } & TxtValueRemoved)
   | ({ readonly type: 'revocationsReleased' } & RevocationsReleased);
-export const publiccaFacts: wire.Codec<PubliccaFact> = wire.createFactCodec({
+export const publiccaFacts: wire.Codec<PubliccaFact> = /* @__PURE__ */ wire.createFactCodec({
   accountWritten: [1, accountCodec],
   accountDeleted: [2, objectDeletedCodec],
   zoneWritten: [3, zoneCodec],
@@ -349,9 +720,22 @@ export const publiccaFacts: wire.Codec<PubliccaFact> = wire.createFactCodec({
 export interface NameList {
   readonly names: readonly string[];
 }
-export const nameListCodec: wire.MessageCodec<NameList> = wire.message({
-  names: wire.repeatedText(1),
-});
+export const nameListCodec: wire.MessageCodec<NameList> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NameList> = {
+      names: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.names); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.names);
+  },
+);
 
 /** A value that may be in DNS. */
 export interface TxtRecord {
@@ -363,12 +747,31 @@ export interface TxtRecord {
   /** When `holders` last changed, in milliseconds since the Unix epoch. */
   readonly changedMs: number;
 }
-export const txtRecordCodec: wire.MessageCodec<TxtRecord> = wire.message({
-  txt: wire.embed(1, txtValueCodec),
-  holders: wire.repeatedText(2),
-  isRemoved: wire.bool(3),
-  changedMs: wire.uint(4),
-});
+export const txtRecordCodec: wire.MessageCodec<TxtRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TxtRecord> = {
+      txt: undefined,
+      holders: [],
+      isRemoved: false,
+      changedMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.txt = reader.readMessage(txtValueCodec); break;
+        case 2: reader.readRepeatedText(value.holders); break;
+        case 3: value.isRemoved = reader.readBool(); break;
+        case 4: value.changedMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.txt, txtValueCodec);
+    writer.writeRepeatedText(2, value.holders);
+    writer.writeBool(3, value.isRemoved);
+    writer.writeUint(4, value.changedMs);
+  },
+);
 
 /** The retained versions of a certificate, oldest first. */
 export interface VersionList {
@@ -376,19 +779,49 @@ export interface VersionList {
   readonly createdMs: number;
   readonly versions: readonly Version[];
 }
-export const versionListCodec: wire.MessageCodec<VersionList> = wire.message({
-  createdMs: wire.uint(1),
-  versions: wire.repeatedEmbed(2, versionCodec),
-});
+export const versionListCodec: wire.MessageCodec<VersionList> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<VersionList> = {
+      createdMs: 0,
+      versions: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.createdMs = reader.readUint(); break;
+        case 2: reader.readRepeatedMessage(value.versions, versionCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.createdMs);
+    writer.writeRepeatedMessage(2, value.versions, versionCodec);
+  },
+);
 
 export interface Revocation {
   readonly version: Version | undefined;
   readonly issued: IssuedCertificate | undefined;
 }
-export const revocationCodec: wire.MessageCodec<Revocation> = wire.message({
-  version: wire.embed(1, versionCodec),
-  issued: wire.embed(2, issuedCertificateCodec),
-});
+export const revocationCodec: wire.MessageCodec<Revocation> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Revocation> = {
+      version: undefined,
+      issued: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.version = reader.readMessage(versionCodec); break;
+        case 2: value.issued = reader.readMessage(issuedCertificateCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.version, versionCodec);
+    writer.writeMessage(2, value.issued, issuedCertificateCodec);
+  },
+);
 
 /** The versions of a certificate that the CA has yet to revoke, oldest first. */
 export interface RevocationList {
@@ -396,7 +829,22 @@ export interface RevocationList {
   readonly requestedMs: number;
   readonly revocations: readonly Revocation[];
 }
-export const revocationListCodec: wire.MessageCodec<RevocationList> = wire.message({
-  requestedMs: wire.uint(1),
-  revocations: wire.repeatedEmbed(2, revocationCodec),
-});
+export const revocationListCodec: wire.MessageCodec<RevocationList> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RevocationList> = {
+      requestedMs: 0,
+      revocations: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.requestedMs = reader.readUint(); break;
+        case 2: reader.readRepeatedMessage(value.revocations, revocationCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.requestedMs);
+    writer.writeRepeatedMessage(2, value.revocations, revocationCodec);
+  },
+);

@@ -18,16 +18,43 @@ export interface Config {
   /** The path of the PKI mount that signs the CAs. Empty if they are self-signed. */
   readonly parent: string;
 }
-export const configCodec: wire.MessageCodec<Config> = wire.message({
-  trustDomain: wire.text(1),
-  keyLifetimeSeconds: wire.uint(2),
-  refreshHintSeconds: wire.uint(3),
-  jwtIssuerUrl: wire.text(4),
-  defaultIssuerUrl: wire.text(5),
-  jwtAlgorithm: wire.text(6),
-  isOidcCompatible: wire.bool(7),
-  parent: wire.text(8),
-});
+export const configCodec: wire.MessageCodec<Config> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Config> = {
+      trustDomain: '',
+      keyLifetimeSeconds: 0,
+      refreshHintSeconds: 0,
+      jwtIssuerUrl: '',
+      defaultIssuerUrl: '',
+      jwtAlgorithm: '',
+      isOidcCompatible: false,
+      parent: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.trustDomain = reader.readText(); break;
+        case 2: value.keyLifetimeSeconds = reader.readUint(); break;
+        case 3: value.refreshHintSeconds = reader.readUint(); break;
+        case 4: value.jwtIssuerUrl = reader.readText(); break;
+        case 5: value.defaultIssuerUrl = reader.readText(); break;
+        case 6: value.jwtAlgorithm = reader.readText(); break;
+        case 7: value.isOidcCompatible = reader.readBool(); break;
+        case 8: value.parent = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.trustDomain);
+    writer.writeUint(2, value.keyLifetimeSeconds);
+    writer.writeUint(3, value.refreshHintSeconds);
+    writer.writeText(4, value.jwtIssuerUrl);
+    writer.writeText(5, value.defaultIssuerUrl);
+    writer.writeText(6, value.jwtAlgorithm);
+    writer.writeBool(7, value.isOidcCompatible);
+    writer.writeText(8, value.parent);
+  },
+);
 
 /** A CA and a JWT signing key, which are published, activated and retired together. */
 export interface Issuer {
@@ -48,18 +75,49 @@ export interface Issuer {
   /** The parent's CA certificates in DER, from the signer to the root. Empty for a self-signed CA. */
   readonly chain: readonly Uint8Array[];
 }
-export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
-  certificate: wire.bytes(1),
-  caKey: wire.secretBytes(2),
-  jwtKeyId: wire.text(3),
-  jwtAlgorithm: wire.text(4),
-  jwtPublicKey: wire.bytes(5),
-  jwtKey: wire.secretBytes(6),
-  startMs: wire.uint(7),
-  endMs: wire.uint(8),
-  distributedMs: wire.uint(9),
-  chain: wire.repeatedBytes(10),
-});
+export const issuerCodec: wire.MessageCodec<Issuer> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Issuer> = {
+      certificate: wire.noBytes,
+      caKey: wire.createEmptySecret(),
+      jwtKeyId: '',
+      jwtAlgorithm: '',
+      jwtPublicKey: wire.noBytes,
+      jwtKey: wire.createEmptySecret(),
+      startMs: 0,
+      endMs: 0,
+      distributedMs: 0,
+      chain: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.certificate = reader.readBytes(); break;
+        case 2: value.caKey = reader.readSecret(); break;
+        case 3: value.jwtKeyId = reader.readText(); break;
+        case 4: value.jwtAlgorithm = reader.readText(); break;
+        case 5: value.jwtPublicKey = reader.readBytes(); break;
+        case 6: value.jwtKey = reader.readSecret(); break;
+        case 7: value.startMs = reader.readUint(); break;
+        case 8: value.endMs = reader.readUint(); break;
+        case 9: value.distributedMs = reader.readUint(); break;
+        case 10: reader.readRepeatedBytes(value.chain); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBytes(1, value.certificate);
+    writer.writeSecret(2, value.caKey);
+    writer.writeText(3, value.jwtKeyId);
+    writer.writeText(4, value.jwtAlgorithm);
+    writer.writeBytes(5, value.jwtPublicKey);
+    writer.writeSecret(6, value.jwtKey);
+    writer.writeUint(7, value.startMs);
+    writer.writeUint(8, value.endMs);
+    writer.writeUint(9, value.distributedMs);
+    writer.writeRepeatedBytes(10, value.chain);
+  },
+);
 
 /** The issuers in the trust bundle. */
 export interface IssuerSet {
@@ -76,16 +134,43 @@ export interface IssuerSet {
   /** Expired and misdated issuers. They are not in the bundle, and are kept in case the cluster time is wrong. */
   readonly retained: readonly Issuer[];
 }
-export const issuerSetCodec: wire.MessageCodec<IssuerSet> = wire.message({
-  active: wire.embed(1, issuerCodec),
-  next: wire.embed(2, issuerCodec),
-  retired: wire.repeatedEmbed(3, issuerCodec),
-  sequence: wire.uint(4),
-  dueMs: wire.uint(5),
-  parentRoots: wire.repeatedBytes(6),
-  problem: wire.text(7),
-  retained: wire.repeatedEmbed(8, issuerCodec),
-});
+export const issuerSetCodec: wire.MessageCodec<IssuerSet> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuerSet> = {
+      active: undefined,
+      next: undefined,
+      retired: [],
+      sequence: 0,
+      dueMs: 0,
+      parentRoots: [],
+      problem: '',
+      retained: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.active = reader.readMessage(issuerCodec); break;
+        case 2: value.next = reader.readMessage(issuerCodec); break;
+        case 3: reader.readRepeatedMessage(value.retired, issuerCodec); break;
+        case 4: value.sequence = reader.readUint(); break;
+        case 5: value.dueMs = reader.readUint(); break;
+        case 6: reader.readRepeatedBytes(value.parentRoots); break;
+        case 7: value.problem = reader.readText(); break;
+        case 8: reader.readRepeatedMessage(value.retained, issuerCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.active, issuerCodec);
+    writer.writeMessage(2, value.next, issuerCodec);
+    writer.writeRepeatedMessage(3, value.retired, issuerCodec);
+    writer.writeUint(4, value.sequence);
+    writer.writeUint(5, value.dueMs);
+    writer.writeRepeatedBytes(6, value.parentRoots);
+    writer.writeText(7, value.problem);
+    writer.writeRepeatedMessage(8, value.retained, issuerCodec);
+  },
+);
 
 export interface Role {
   readonly name: string;
@@ -98,46 +183,125 @@ export interface Role {
   /** The lifetime of JWT-SVIDs, or 0 to use `ttl_seconds`. */
   readonly jwtTtlSeconds: number;
 }
-export const roleCodec: wire.MessageCodec<Role> = wire.message({
-  name: wire.text(1),
-  template: wire.text(2),
-  ttlSeconds: wire.uint(3),
-  hasJtiClaim: wire.bool(4),
-  dnsNames: wire.repeatedText(5),
-  allowedWorkloads: wire.repeatedText(6),
-  jwtTtlSeconds: wire.uint(7),
-});
+export const roleCodec: wire.MessageCodec<Role> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Role> = {
+      name: '',
+      template: '',
+      ttlSeconds: 0,
+      hasJtiClaim: false,
+      dnsNames: [],
+      allowedWorkloads: [],
+      jwtTtlSeconds: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.template = reader.readText(); break;
+        case 3: value.ttlSeconds = reader.readUint(); break;
+        case 4: value.hasJtiClaim = reader.readBool(); break;
+        case 5: reader.readRepeatedText(value.dnsNames); break;
+        case 6: reader.readRepeatedText(value.allowedWorkloads); break;
+        case 7: value.jwtTtlSeconds = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.template);
+    writer.writeUint(3, value.ttlSeconds);
+    writer.writeBool(4, value.hasJtiClaim);
+    writer.writeRepeatedText(5, value.dnsNames);
+    writer.writeRepeatedText(6, value.allowedWorkloads);
+    writer.writeUint(7, value.jwtTtlSeconds);
+  },
+);
 
 export interface RoleDeleted {
   readonly name: string;
 }
-export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RoleDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export interface Federation {
   readonly trustDomain: string;
   readonly source: BundleSource | undefined;
 }
-export const federationCodec: wire.MessageCodec<Federation> = wire.message({
-  trustDomain: wire.text(1),
-  source: wire.embed(2, bundleSourceCodec),
-});
+export const federationCodec: wire.MessageCodec<Federation> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Federation> = {
+      trustDomain: '',
+      source: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.trustDomain = reader.readText(); break;
+        case 2: value.source = reader.readMessage(bundleSourceCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.trustDomain);
+    writer.writeMessage(2, value.source, bundleSourceCodec);
+  },
+);
 
 export interface FederationDeleted {
   readonly trustDomain: string;
 }
-export const federationDeletedCodec: wire.MessageCodec<FederationDeleted> = wire.message({
-  trustDomain: wire.text(1),
-});
+export const federationDeletedCodec: wire.MessageCodec<FederationDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<FederationDeleted> = {
+      trustDomain: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.trustDomain = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.trustDomain);
+  },
+);
 
 /** A check of the parent or the reporters that changed nothing. It overrides `due_ms` of the `IssuerSet`. */
 export interface IssuersChecked {
   readonly dueMs: number;
 }
-export const issuersCheckedCodec: wire.MessageCodec<IssuersChecked> = wire.message({
-  dueMs: wire.uint(1),
-});
+export const issuersCheckedCodec: wire.MessageCodec<IssuersChecked> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuersChecked> = {
+      dueMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.dueMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.dueMs);
+  },
+);
 
 export type SpiffeFact =
   | ({ readonly type: 'configWritten' } & Config)
@@ -149,7 +313,7 @@ export type SpiffeFact =
   | ({ readonly type: 'bundleReported' } & BundleReport)
   | ({ readonly type: 'bundleChecked' } & BundleCheck)
   | ({ readonly type: 'issuersChecked' } & IssuersChecked);
-export const spiffeFacts: wire.Codec<SpiffeFact> = wire.createFactCodec({
+export const spiffeFacts: wire.Codec<SpiffeFact> = /* @__PURE__ */ wire.createFactCodec({
   configWritten: [1, configCodec],
   issuersChanged: [2, issuerSetCodec],
   roleWritten: [3, roleCodec],

@@ -9,55 +9,147 @@ export interface IssuerAdded {
   readonly publicKey: string;
   readonly isDefault: boolean;
 }
-export const issuerAddedCodec: wire.MessageCodec<IssuerAdded> = wire.message({
-  id: wire.text(1),
-  name: wire.text(2),
-  pkcs8: wire.bytes(3),
-  publicKey: wire.text(4),
-  isDefault: wire.bool(5),
-});
+export const issuerAddedCodec: wire.MessageCodec<IssuerAdded> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuerAdded> = {
+      id: '',
+      name: '',
+      pkcs8: wire.noBytes,
+      publicKey: '',
+      isDefault: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        case 3: value.pkcs8 = reader.readBytes(); break;
+        case 4: value.publicKey = reader.readText(); break;
+        case 5: value.isDefault = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.name);
+    writer.writeBytes(3, value.pkcs8);
+    writer.writeText(4, value.publicKey);
+    writer.writeBool(5, value.isDefault);
+  },
+);
 
 export interface IssuerRenamed {
   readonly id: string;
   readonly name: string;
 }
-export const issuerRenamedCodec: wire.MessageCodec<IssuerRenamed> = wire.message({
-  id: wire.text(1),
-  name: wire.text(2),
-});
+export const issuerRenamedCodec: wire.MessageCodec<IssuerRenamed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuerRenamed> = {
+      id: '',
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.name);
+  },
+);
 
 export interface IssuersRemoved {
   readonly ids: readonly string[];
 }
-export const issuersRemovedCodec: wire.MessageCodec<IssuersRemoved> = wire.message({
-  ids: wire.repeatedText(1),
-});
+export const issuersRemovedCodec: wire.MessageCodec<IssuersRemoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuersRemoved> = {
+      ids: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.ids); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.ids);
+  },
+);
 
 export interface DefaultIssuerSet {
   readonly id: string;
 }
-export const defaultIssuerSetCodec: wire.MessageCodec<DefaultIssuerSet> = wire.message({
-  id: wire.text(1),
-});
+export const defaultIssuerSetCodec: wire.MessageCodec<DefaultIssuerSet> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DefaultIssuerSet> = {
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+  },
+);
 
 export interface NamedText {
   readonly name: string;
   readonly value: string;
 }
-export const namedTextCodec: wire.MessageCodec<NamedText> = wire.message({
-  name: wire.text(1),
-  value: wire.text(2),
-});
+export const namedTextCodec: wire.MessageCodec<NamedText> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NamedText> = {
+      name: '',
+      value: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.value = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.value);
+  },
+);
 
 /** Allowed key sizes in bits for one key type. */
 export interface KeyLengths {
   readonly type: string;
   readonly bits: readonly number[];
 }
-export const keyLengthsCodec: wire.MessageCodec<KeyLengths> = wire.message({
-  type: wire.text(1),
-  bits: wire.repeatedUint(2),
-});
+export const keyLengthsCodec: wire.MessageCodec<KeyLengths> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeyLengths> = {
+      type: '',
+      bits: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.type = reader.readText(); break;
+        case 2: reader.readRepeatedUint(value.bits); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.type);
+    writer.writeRepeatedUint(2, value.bits);
+  },
+);
 
 /** Creates or fully replaces an SSH role. */
 export interface RoleWritten {
@@ -94,54 +186,153 @@ export interface RoleWritten {
   readonly allowsTemplateWildcards: boolean;
   readonly name: string;
 }
-export const roleWrittenCodec: wire.MessageCodec<RoleWritten> = wire.message({
-  keyType: wire.text(1),
-  defaultUser: wire.text(2),
-  allowedUsers: wire.text(3),
-  allowedDomains: wire.text(4),
-  allowedCriticalOptions: wire.text(5),
-  allowedExtensions: wire.text(6),
-  defaultCriticalOptions: wire.repeatedEmbed(7, namedTextCodec),
-  defaultExtensions: wire.repeatedEmbed(8, namedTextCodec),
-  allowsUserCertificates: wire.bool(9),
-  allowsHostCertificates: wire.bool(10),
-  allowsBareDomains: wire.bool(11),
-  allowsSubdomains: wire.bool(12),
-  allowsUserKeyIds: wire.bool(13),
-  allowsEmptyPrincipals: wire.bool(14),
-  keyIdFormat: wire.text(15),
-  allowedKeyLengths: wire.repeatedEmbed(16, keyLengthsCodec),
-  algorithmSigner: wire.text(17),
-  ttlSeconds: wire.uint(18),
-  maxTtlSeconds: wire.uint(19),
-  notBeforeSeconds: wire.uint(20),
-  issuerRef: wire.text(21),
-  port: wire.uint(22),
-  cidrList: wire.text(23),
-  excludeCidrList: wire.text(24),
-  defaultUserTemplate: wire.bool(26),
-  allowedUsersTemplate: wire.bool(27),
-  allowedDomainsTemplate: wire.bool(28),
-  defaultExtensionsTemplate: wire.bool(29),
-  allowsTemplateCommas: wire.bool(30),
-  allowsTemplateWildcards: wire.bool(31),
-  name: wire.text(25),
-});
+export const roleWrittenCodec: wire.MessageCodec<RoleWritten> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RoleWritten> = {
+      keyType: '',
+      defaultUser: '',
+      allowedUsers: '',
+      allowedDomains: '',
+      allowedCriticalOptions: '',
+      allowedExtensions: '',
+      defaultCriticalOptions: [],
+      defaultExtensions: [],
+      allowsUserCertificates: false,
+      allowsHostCertificates: false,
+      allowsBareDomains: false,
+      allowsSubdomains: false,
+      allowsUserKeyIds: false,
+      allowsEmptyPrincipals: false,
+      keyIdFormat: '',
+      allowedKeyLengths: [],
+      algorithmSigner: '',
+      ttlSeconds: 0,
+      maxTtlSeconds: 0,
+      notBeforeSeconds: 0,
+      issuerRef: '',
+      port: 0,
+      cidrList: '',
+      excludeCidrList: '',
+      defaultUserTemplate: false,
+      allowedUsersTemplate: false,
+      allowedDomainsTemplate: false,
+      defaultExtensionsTemplate: false,
+      allowsTemplateCommas: false,
+      allowsTemplateWildcards: false,
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keyType = reader.readText(); break;
+        case 2: value.defaultUser = reader.readText(); break;
+        case 3: value.allowedUsers = reader.readText(); break;
+        case 4: value.allowedDomains = reader.readText(); break;
+        case 5: value.allowedCriticalOptions = reader.readText(); break;
+        case 6: value.allowedExtensions = reader.readText(); break;
+        case 7: reader.readRepeatedMessage(value.defaultCriticalOptions, namedTextCodec); break;
+        case 8: reader.readRepeatedMessage(value.defaultExtensions, namedTextCodec); break;
+        case 9: value.allowsUserCertificates = reader.readBool(); break;
+        case 10: value.allowsHostCertificates = reader.readBool(); break;
+        case 11: value.allowsBareDomains = reader.readBool(); break;
+        case 12: value.allowsSubdomains = reader.readBool(); break;
+        case 13: value.allowsUserKeyIds = reader.readBool(); break;
+        case 14: value.allowsEmptyPrincipals = reader.readBool(); break;
+        case 15: value.keyIdFormat = reader.readText(); break;
+        case 16: reader.readRepeatedMessage(value.allowedKeyLengths, keyLengthsCodec); break;
+        case 17: value.algorithmSigner = reader.readText(); break;
+        case 18: value.ttlSeconds = reader.readUint(); break;
+        case 19: value.maxTtlSeconds = reader.readUint(); break;
+        case 20: value.notBeforeSeconds = reader.readUint(); break;
+        case 21: value.issuerRef = reader.readText(); break;
+        case 22: value.port = reader.readUint(); break;
+        case 23: value.cidrList = reader.readText(); break;
+        case 24: value.excludeCidrList = reader.readText(); break;
+        case 26: value.defaultUserTemplate = reader.readBool(); break;
+        case 27: value.allowedUsersTemplate = reader.readBool(); break;
+        case 28: value.allowedDomainsTemplate = reader.readBool(); break;
+        case 29: value.defaultExtensionsTemplate = reader.readBool(); break;
+        case 30: value.allowsTemplateCommas = reader.readBool(); break;
+        case 31: value.allowsTemplateWildcards = reader.readBool(); break;
+        case 25: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.keyType);
+    writer.writeText(2, value.defaultUser);
+    writer.writeText(3, value.allowedUsers);
+    writer.writeText(4, value.allowedDomains);
+    writer.writeText(5, value.allowedCriticalOptions);
+    writer.writeText(6, value.allowedExtensions);
+    writer.writeRepeatedMessage(7, value.defaultCriticalOptions, namedTextCodec);
+    writer.writeRepeatedMessage(8, value.defaultExtensions, namedTextCodec);
+    writer.writeBool(9, value.allowsUserCertificates);
+    writer.writeBool(10, value.allowsHostCertificates);
+    writer.writeBool(11, value.allowsBareDomains);
+    writer.writeBool(12, value.allowsSubdomains);
+    writer.writeBool(13, value.allowsUserKeyIds);
+    writer.writeBool(14, value.allowsEmptyPrincipals);
+    writer.writeText(15, value.keyIdFormat);
+    writer.writeRepeatedMessage(16, value.allowedKeyLengths, keyLengthsCodec);
+    writer.writeText(17, value.algorithmSigner);
+    writer.writeUint(18, value.ttlSeconds);
+    writer.writeUint(19, value.maxTtlSeconds);
+    writer.writeUint(20, value.notBeforeSeconds);
+    writer.writeText(21, value.issuerRef);
+    writer.writeUint(22, value.port);
+    writer.writeText(23, value.cidrList);
+    writer.writeText(24, value.excludeCidrList);
+    writer.writeBool(26, value.defaultUserTemplate);
+    writer.writeBool(27, value.allowedUsersTemplate);
+    writer.writeBool(28, value.allowedDomainsTemplate);
+    writer.writeBool(29, value.defaultExtensionsTemplate);
+    writer.writeBool(30, value.allowsTemplateCommas);
+    writer.writeBool(31, value.allowsTemplateWildcards);
+    writer.writeText(25, value.name);
+  },
+);
 
 export interface RoleDeleted {
   readonly name: string;
 }
-export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RoleDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Sets the roles that accept any IP address. Used both in the log and in the state. */
 export interface ZeroAddressRolesSet {
   readonly roles: readonly string[];
 }
-export const zeroAddressRolesSetCodec: wire.MessageCodec<ZeroAddressRolesSet> = wire.message({
-  roles: wire.repeatedText(1),
-});
+export const zeroAddressRolesSetCodec: wire.MessageCodec<ZeroAddressRolesSet> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ZeroAddressRolesSet> = {
+      roles: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.roles); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.roles);
+  },
+);
 
 /** Records a one-time password by its hash. The password is long and random, and is never stored itself. */
 export interface OtpGenerated {
@@ -150,20 +341,52 @@ export interface OtpGenerated {
   readonly role: string;
   readonly hash: string;
 }
-export const otpGeneratedCodec: wire.MessageCodec<OtpGenerated> = wire.message({
-  ip: wire.text(1),
-  username: wire.text(2),
-  role: wire.text(3),
-  hash: wire.text(4),
-});
+export const otpGeneratedCodec: wire.MessageCodec<OtpGenerated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OtpGenerated> = {
+      ip: '',
+      username: '',
+      role: '',
+      hash: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.ip = reader.readText(); break;
+        case 2: value.username = reader.readText(); break;
+        case 3: value.role = reader.readText(); break;
+        case 4: value.hash = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.ip);
+    writer.writeText(2, value.username);
+    writer.writeText(3, value.role);
+    writer.writeText(4, value.hash);
+  },
+);
 
 /** Deletes a one-time password that was used or whose lease ended. */
 export interface OtpConsumed {
   readonly hash: string;
 }
-export const otpConsumedCodec: wire.MessageCodec<OtpConsumed> = wire.message({
-  hash: wire.text(1),
-});
+export const otpConsumedCodec: wire.MessageCodec<OtpConsumed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OtpConsumed> = {
+      hash: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.hash = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.hash);
+  },
+);
 
 export type SshFact =
   | ({ readonly type: 'issuerAdded' } & IssuerAdded)
@@ -175,7 +398,7 @@ export type SshFact =
   | ({ readonly type: 'zeroAddressRolesSet' } & ZeroAddressRolesSet)
   | ({ readonly type: 'otpGenerated' } & OtpGenerated)
   | ({ readonly type: 'otpConsumed' } & OtpConsumed);
-export const sshFacts: wire.Codec<SshFact> = wire.createFactCodec({
+export const sshFacts: wire.Codec<SshFact> = /* @__PURE__ */ wire.createFactCodec({
   issuerAdded: [1, issuerAddedCodec],
   issuerRenamed: [2, issuerRenamedCodec],
   issuersRemoved: [3, issuersRemovedCodec],
@@ -195,22 +418,56 @@ export interface Issuer {
   /** The public key line that SSH servers trust, as generated or submitted. */
   readonly publicKey: string;
 }
-export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
-  id: wire.text(1),
-  name: wire.text(2),
-  pkcs8: wire.bytes(3),
-  publicKey: wire.text(4),
-});
+export const issuerCodec: wire.MessageCodec<Issuer> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Issuer> = {
+      id: '',
+      name: '',
+      pkcs8: wire.noBytes,
+      publicKey: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        case 3: value.pkcs8 = reader.readBytes(); break;
+        case 4: value.publicKey = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.name);
+    writer.writeBytes(3, value.pkcs8);
+    writer.writeText(4, value.publicKey);
+  },
+);
 
 /** State record of a mount's SSH certificate authorities. */
 export interface StoredIssuers {
   readonly defaultId: string;
   readonly issuers: readonly Issuer[];
 }
-export const storedIssuersCodec: wire.MessageCodec<StoredIssuers> = wire.message({
-  defaultId: wire.text(1),
-  issuers: wire.repeatedEmbed(2, issuerCodec),
-});
+export const storedIssuersCodec: wire.MessageCodec<StoredIssuers> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredIssuers> = {
+      defaultId: '',
+      issuers: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.defaultId = reader.readText(); break;
+        case 2: reader.readRepeatedMessage(value.issuers, issuerCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.defaultId);
+    writer.writeRepeatedMessage(2, value.issuers, issuerCodec);
+  },
+);
 
 /** State record of an SSH role. */
 export interface Role {
@@ -249,38 +506,109 @@ export interface Role {
   readonly allowsTemplateCommas: boolean;
   readonly allowsTemplateWildcards: boolean;
 }
-export const roleCodec: wire.MessageCodec<Role> = wire.message({
-  keyType: wire.text(1),
-  defaultUser: wire.text(2),
-  allowedUsers: wire.text(3),
-  allowedDomains: wire.text(4),
-  allowedCriticalOptions: wire.text(5),
-  allowedExtensions: wire.text(6),
-  defaultCriticalOptions: wire.repeatedEmbed(7, namedTextCodec),
-  defaultExtensions: wire.repeatedEmbed(8, namedTextCodec),
-  allowsUserCertificates: wire.bool(9),
-  allowsHostCertificates: wire.bool(10),
-  allowsBareDomains: wire.bool(11),
-  allowsSubdomains: wire.bool(12),
-  allowsUserKeyIds: wire.bool(13),
-  allowsEmptyPrincipals: wire.bool(14),
-  keyIdFormat: wire.text(15),
-  allowedKeyLengths: wire.repeatedEmbed(16, keyLengthsCodec),
-  algorithmSigner: wire.text(17),
-  ttlSeconds: wire.uint(18),
-  maxTtlSeconds: wire.uint(19),
-  notBeforeSeconds: wire.uint(20),
-  issuerRef: wire.text(21),
-  port: wire.uint(22),
-  cidrList: wire.text(23),
-  excludeCidrList: wire.text(24),
-  defaultUserTemplate: wire.bool(26),
-  allowedUsersTemplate: wire.bool(27),
-  allowedDomainsTemplate: wire.bool(28),
-  defaultExtensionsTemplate: wire.bool(29),
-  allowsTemplateCommas: wire.bool(30),
-  allowsTemplateWildcards: wire.bool(31),
-});
+export const roleCodec: wire.MessageCodec<Role> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Role> = {
+      keyType: '',
+      defaultUser: '',
+      allowedUsers: '',
+      allowedDomains: '',
+      allowedCriticalOptions: '',
+      allowedExtensions: '',
+      defaultCriticalOptions: [],
+      defaultExtensions: [],
+      allowsUserCertificates: false,
+      allowsHostCertificates: false,
+      allowsBareDomains: false,
+      allowsSubdomains: false,
+      allowsUserKeyIds: false,
+      allowsEmptyPrincipals: false,
+      keyIdFormat: '',
+      allowedKeyLengths: [],
+      algorithmSigner: '',
+      ttlSeconds: 0,
+      maxTtlSeconds: 0,
+      notBeforeSeconds: 0,
+      issuerRef: '',
+      port: 0,
+      cidrList: '',
+      excludeCidrList: '',
+      defaultUserTemplate: false,
+      allowedUsersTemplate: false,
+      allowedDomainsTemplate: false,
+      defaultExtensionsTemplate: false,
+      allowsTemplateCommas: false,
+      allowsTemplateWildcards: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keyType = reader.readText(); break;
+        case 2: value.defaultUser = reader.readText(); break;
+        case 3: value.allowedUsers = reader.readText(); break;
+        case 4: value.allowedDomains = reader.readText(); break;
+        case 5: value.allowedCriticalOptions = reader.readText(); break;
+        case 6: value.allowedExtensions = reader.readText(); break;
+        case 7: reader.readRepeatedMessage(value.defaultCriticalOptions, namedTextCodec); break;
+        case 8: reader.readRepeatedMessage(value.defaultExtensions, namedTextCodec); break;
+        case 9: value.allowsUserCertificates = reader.readBool(); break;
+        case 10: value.allowsHostCertificates = reader.readBool(); break;
+        case 11: value.allowsBareDomains = reader.readBool(); break;
+        case 12: value.allowsSubdomains = reader.readBool(); break;
+        case 13: value.allowsUserKeyIds = reader.readBool(); break;
+        case 14: value.allowsEmptyPrincipals = reader.readBool(); break;
+        case 15: value.keyIdFormat = reader.readText(); break;
+        case 16: reader.readRepeatedMessage(value.allowedKeyLengths, keyLengthsCodec); break;
+        case 17: value.algorithmSigner = reader.readText(); break;
+        case 18: value.ttlSeconds = reader.readUint(); break;
+        case 19: value.maxTtlSeconds = reader.readUint(); break;
+        case 20: value.notBeforeSeconds = reader.readUint(); break;
+        case 21: value.issuerRef = reader.readText(); break;
+        case 22: value.port = reader.readUint(); break;
+        case 23: value.cidrList = reader.readText(); break;
+        case 24: value.excludeCidrList = reader.readText(); break;
+        case 26: value.defaultUserTemplate = reader.readBool(); break;
+        case 27: value.allowedUsersTemplate = reader.readBool(); break;
+        case 28: value.allowedDomainsTemplate = reader.readBool(); break;
+        case 29: value.defaultExtensionsTemplate = reader.readBool(); break;
+        case 30: value.allowsTemplateCommas = reader.readBool(); break;
+        case 31: value.allowsTemplateWildcards = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.keyType);
+    writer.writeText(2, value.defaultUser);
+    writer.writeText(3, value.allowedUsers);
+    writer.writeText(4, value.allowedDomains);
+    writer.writeText(5, value.allowedCriticalOptions);
+    writer.writeText(6, value.allowedExtensions);
+    writer.writeRepeatedMessage(7, value.defaultCriticalOptions, namedTextCodec);
+    writer.writeRepeatedMessage(8, value.defaultExtensions, namedTextCodec);
+    writer.writeBool(9, value.allowsUserCertificates);
+    writer.writeBool(10, value.allowsHostCertificates);
+    writer.writeBool(11, value.allowsBareDomains);
+    writer.writeBool(12, value.allowsSubdomains);
+    writer.writeBool(13, value.allowsUserKeyIds);
+    writer.writeBool(14, value.allowsEmptyPrincipals);
+    writer.writeText(15, value.keyIdFormat);
+    writer.writeRepeatedMessage(16, value.allowedKeyLengths, keyLengthsCodec);
+    writer.writeText(17, value.algorithmSigner);
+    writer.writeUint(18, value.ttlSeconds);
+    writer.writeUint(19, value.maxTtlSeconds);
+    writer.writeUint(20, value.notBeforeSeconds);
+    writer.writeText(21, value.issuerRef);
+    writer.writeUint(22, value.port);
+    writer.writeText(23, value.cidrList);
+    writer.writeText(24, value.excludeCidrList);
+    writer.writeBool(26, value.defaultUserTemplate);
+    writer.writeBool(27, value.allowedUsersTemplate);
+    writer.writeBool(28, value.allowedDomainsTemplate);
+    writer.writeBool(29, value.defaultExtensionsTemplate);
+    writer.writeBool(30, value.allowsTemplateCommas);
+    writer.writeBool(31, value.allowsTemplateWildcards);
+  },
+);
 
 /** State record of a one-time password. */
 export interface OtpRecord {
@@ -288,8 +616,25 @@ export interface OtpRecord {
   readonly username: string;
   readonly role: string;
 }
-export const otpRecordCodec: wire.MessageCodec<OtpRecord> = wire.message({
-  ip: wire.text(1),
-  username: wire.text(2),
-  role: wire.text(3),
-});
+export const otpRecordCodec: wire.MessageCodec<OtpRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OtpRecord> = {
+      ip: '',
+      username: '',
+      role: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.ip = reader.readText(); break;
+        case 2: value.username = reader.readText(); break;
+        case 3: value.role = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.ip);
+    writer.writeText(2, value.username);
+    writer.writeText(3, value.role);
+  },
+);

@@ -6,10 +6,25 @@ export interface MountOption {
   readonly key: string;
   readonly value: string;
 }
-export const mountOptionCodec: wire.MessageCodec<MountOption> = wire.message({
-  key: wire.text(1),
-  value: wire.text(2),
-});
+export const mountOptionCodec: wire.MessageCodec<MountOption> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountOption> = {
+      key: '',
+      value: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.value = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeText(2, value.value);
+  },
+);
 
 /** The external secret or auth plugin that serves a mount. */
 export interface MountPlugin {
@@ -23,13 +38,34 @@ export interface MountPlugin {
   /** Whether the plugin's writes succeed without a standby region's confirmation. */
   readonly isStandbyWaived: boolean;
 }
-export const mountPluginCodec: wire.MessageCodec<MountPlugin> = wire.message({
-  name: wire.text(1),
-  version: wire.text(2),
-  backendUuid: wire.text(3),
-  reloads: wire.uint(4),
-  isStandbyWaived: wire.bool(5),
-});
+export const mountPluginCodec: wire.MessageCodec<MountPlugin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountPlugin> = {
+      name: '',
+      version: '',
+      backendUuid: '',
+      reloads: 0,
+      isStandbyWaived: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.version = reader.readText(); break;
+        case 3: value.backendUuid = reader.readText(); break;
+        case 4: value.reloads = reader.readUint(); break;
+        case 5: value.isStandbyWaived = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.version);
+    writer.writeText(3, value.backendUuid);
+    writer.writeUint(4, value.reloads);
+    writer.writeBool(5, value.isStandbyWaived);
+  },
+);
 
 export interface MountRecord {
   /** Random mount ID, which is never reused. */
@@ -78,44 +114,126 @@ export interface MountRecord {
   /** Present if `kind` is "plugin". */
   readonly plugin: MountPlugin | undefined;
 }
-export const mountRecordCodec: wire.MessageCodec<MountRecord> = wire.message({
-  id: wire.text(1),
-  kind: wire.text(2),
-  path: wire.text(3),
-  namespace: wire.text(4),
-  description: wire.text(5),
-  options: wire.repeatedEmbed(6, mountOptionCodec),
-  defaultLeaseTtlSeconds: wire.uint(7),
-  maxLeaseTtlSeconds: wire.uint(8),
-  accessor: wire.text(9),
-  uuid: wire.text(10),
-  createdMs: wire.uint(11),
-  isListed: wire.bool(12),
-  isClosing: wire.bool(13),
-  tokenKind: wire.text(14),
-  lockoutThreshold: wire.uint(15),
-  lockoutSeconds: wire.uint(16),
-  lockoutResetSeconds: wire.uint(17),
-  isLockoutOff: wire.bool(18),
-  movedFrom: wire.text(19),
-  migration: wire.text(20),
-  isMoving: wire.bool(21),
-  isLocal: wire.bool(22),
-  isSealWrapped: wire.bool(23),
-  isHidden: wire.bool(24),
-  requestHeaders: wire.repeatedText(25),
-  responseHeaders: wire.repeatedText(26),
-  auditRequestKeys: wire.repeatedText(27),
-  auditResponseKeys: wire.repeatedText(28),
-  plugin: wire.embed(29, mountPluginCodec),
-});
+export const mountRecordCodec: wire.MessageCodec<MountRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountRecord> = {
+      id: '',
+      kind: '',
+      path: '',
+      namespace: '',
+      description: '',
+      options: [],
+      defaultLeaseTtlSeconds: 0,
+      maxLeaseTtlSeconds: 0,
+      accessor: '',
+      uuid: '',
+      createdMs: 0,
+      isListed: false,
+      isClosing: false,
+      tokenKind: '',
+      lockoutThreshold: 0,
+      lockoutSeconds: 0,
+      lockoutResetSeconds: 0,
+      isLockoutOff: false,
+      movedFrom: '',
+      migration: '',
+      isMoving: false,
+      isLocal: false,
+      isSealWrapped: false,
+      isHidden: false,
+      requestHeaders: [],
+      responseHeaders: [],
+      auditRequestKeys: [],
+      auditResponseKeys: [],
+      plugin: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.kind = reader.readText(); break;
+        case 3: value.path = reader.readText(); break;
+        case 4: value.namespace = reader.readText(); break;
+        case 5: value.description = reader.readText(); break;
+        case 6: reader.readRepeatedMessage(value.options, mountOptionCodec); break;
+        case 7: value.defaultLeaseTtlSeconds = reader.readUint(); break;
+        case 8: value.maxLeaseTtlSeconds = reader.readUint(); break;
+        case 9: value.accessor = reader.readText(); break;
+        case 10: value.uuid = reader.readText(); break;
+        case 11: value.createdMs = reader.readUint(); break;
+        case 12: value.isListed = reader.readBool(); break;
+        case 13: value.isClosing = reader.readBool(); break;
+        case 14: value.tokenKind = reader.readText(); break;
+        case 15: value.lockoutThreshold = reader.readUint(); break;
+        case 16: value.lockoutSeconds = reader.readUint(); break;
+        case 17: value.lockoutResetSeconds = reader.readUint(); break;
+        case 18: value.isLockoutOff = reader.readBool(); break;
+        case 19: value.movedFrom = reader.readText(); break;
+        case 20: value.migration = reader.readText(); break;
+        case 21: value.isMoving = reader.readBool(); break;
+        case 22: value.isLocal = reader.readBool(); break;
+        case 23: value.isSealWrapped = reader.readBool(); break;
+        case 24: value.isHidden = reader.readBool(); break;
+        case 25: reader.readRepeatedText(value.requestHeaders); break;
+        case 26: reader.readRepeatedText(value.responseHeaders); break;
+        case 27: reader.readRepeatedText(value.auditRequestKeys); break;
+        case 28: reader.readRepeatedText(value.auditResponseKeys); break;
+        case 29: value.plugin = reader.readMessage(mountPluginCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.kind);
+    writer.writeText(3, value.path);
+    writer.writeText(4, value.namespace);
+    writer.writeText(5, value.description);
+    writer.writeRepeatedMessage(6, value.options, mountOptionCodec);
+    writer.writeUint(7, value.defaultLeaseTtlSeconds);
+    writer.writeUint(8, value.maxLeaseTtlSeconds);
+    writer.writeText(9, value.accessor);
+    writer.writeText(10, value.uuid);
+    writer.writeUint(11, value.createdMs);
+    writer.writeBool(12, value.isListed);
+    writer.writeBool(13, value.isClosing);
+    writer.writeText(14, value.tokenKind);
+    writer.writeUint(15, value.lockoutThreshold);
+    writer.writeUint(16, value.lockoutSeconds);
+    writer.writeUint(17, value.lockoutResetSeconds);
+    writer.writeBool(18, value.isLockoutOff);
+    writer.writeText(19, value.movedFrom);
+    writer.writeText(20, value.migration);
+    writer.writeBool(21, value.isMoving);
+    writer.writeBool(22, value.isLocal);
+    writer.writeBool(23, value.isSealWrapped);
+    writer.writeBool(24, value.isHidden);
+    writer.writeRepeatedText(25, value.requestHeaders);
+    writer.writeRepeatedText(26, value.responseHeaders);
+    writer.writeRepeatedText(27, value.auditRequestKeys);
+    writer.writeRepeatedText(28, value.auditResponseKeys);
+    writer.writeMessage(29, value.plugin, mountPluginCodec);
+  },
+);
 
 export interface MountDisabled {
   readonly id: string;
 }
-export const mountDisabledCodec: wire.MessageCodec<MountDisabled> = wire.message({
-  id: wire.text(1),
-});
+export const mountDisabledCodec: wire.MessageCodec<MountDisabled> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountDisabled> = {
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+  },
+);
 
 export interface MountTuned {
   /** Mount ID. "token" refers to the built-in token auth method. */
@@ -138,32 +256,88 @@ export interface MountTuned {
   readonly auditRequestKeys: readonly string[];
   readonly auditResponseKeys: readonly string[];
 }
-export const mountTunedCodec: wire.MessageCodec<MountTuned> = wire.message({
-  id: wire.text(1),
-  description: wire.text(2),
-  options: wire.repeatedEmbed(3, mountOptionCodec),
-  defaultLeaseTtlSeconds: wire.uint(4),
-  maxLeaseTtlSeconds: wire.uint(5),
-  isListed: wire.bool(6),
-  tokenKind: wire.text(7),
-  lockoutThreshold: wire.uint(8),
-  lockoutSeconds: wire.uint(9),
-  lockoutResetSeconds: wire.uint(10),
-  isLockoutOff: wire.bool(11),
-  isHidden: wire.bool(12),
-  requestHeaders: wire.repeatedText(13),
-  responseHeaders: wire.repeatedText(14),
-  auditRequestKeys: wire.repeatedText(15),
-  auditResponseKeys: wire.repeatedText(16),
-});
+export const mountTunedCodec: wire.MessageCodec<MountTuned> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountTuned> = {
+      id: '',
+      description: '',
+      options: [],
+      defaultLeaseTtlSeconds: 0,
+      maxLeaseTtlSeconds: 0,
+      isListed: false,
+      tokenKind: '',
+      lockoutThreshold: 0,
+      lockoutSeconds: 0,
+      lockoutResetSeconds: 0,
+      isLockoutOff: false,
+      isHidden: false,
+      requestHeaders: [],
+      responseHeaders: [],
+      auditRequestKeys: [],
+      auditResponseKeys: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.description = reader.readText(); break;
+        case 3: reader.readRepeatedMessage(value.options, mountOptionCodec); break;
+        case 4: value.defaultLeaseTtlSeconds = reader.readUint(); break;
+        case 5: value.maxLeaseTtlSeconds = reader.readUint(); break;
+        case 6: value.isListed = reader.readBool(); break;
+        case 7: value.tokenKind = reader.readText(); break;
+        case 8: value.lockoutThreshold = reader.readUint(); break;
+        case 9: value.lockoutSeconds = reader.readUint(); break;
+        case 10: value.lockoutResetSeconds = reader.readUint(); break;
+        case 11: value.isLockoutOff = reader.readBool(); break;
+        case 12: value.isHidden = reader.readBool(); break;
+        case 13: reader.readRepeatedText(value.requestHeaders); break;
+        case 14: reader.readRepeatedText(value.responseHeaders); break;
+        case 15: reader.readRepeatedText(value.auditRequestKeys); break;
+        case 16: reader.readRepeatedText(value.auditResponseKeys); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.description);
+    writer.writeRepeatedMessage(3, value.options, mountOptionCodec);
+    writer.writeUint(4, value.defaultLeaseTtlSeconds);
+    writer.writeUint(5, value.maxLeaseTtlSeconds);
+    writer.writeBool(6, value.isListed);
+    writer.writeText(7, value.tokenKind);
+    writer.writeUint(8, value.lockoutThreshold);
+    writer.writeUint(9, value.lockoutSeconds);
+    writer.writeUint(10, value.lockoutResetSeconds);
+    writer.writeBool(11, value.isLockoutOff);
+    writer.writeBool(12, value.isHidden);
+    writer.writeRepeatedText(13, value.requestHeaders);
+    writer.writeRepeatedText(14, value.responseHeaders);
+    writer.writeRepeatedText(15, value.auditRequestKeys);
+    writer.writeRepeatedText(16, value.auditResponseKeys);
+  },
+);
 
 /** Activates a new fact version once every member supports it. */
 export interface FactVersionRaised {
   readonly version: number;
 }
-export const factVersionRaisedCodec: wire.MessageCodec<FactVersionRaised> = wire.message({
-  version: wire.uint(1),
-});
+export const factVersionRaisedCodec: wire.MessageCodec<FactVersionRaised> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<FactVersionRaised> = {
+      version: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.version = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.version);
+  },
+);
 
 /**
  * The CA that signs node certificates. Joining nodes trust this CA, while existing members authenticate each other by
@@ -175,10 +349,25 @@ export interface ClusterCa {
   /** PKCS #8 private key in DER, protected by the encryption of the log and state. */
   readonly pkcs8: Uint8Array;
 }
-export const clusterCaCodec: wire.MessageCodec<ClusterCa> = wire.message({
-  certificate: wire.bytes(1),
-  pkcs8: wire.bytes(2),
-});
+export const clusterCaCodec: wire.MessageCodec<ClusterCa> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ClusterCa> = {
+      certificate: wire.noBytes,
+      pkcs8: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.certificate = reader.readBytes(); break;
+        case 2: value.pkcs8 = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBytes(1, value.certificate);
+    writer.writeBytes(2, value.pkcs8);
+  },
+);
 
 /** Creates an invitation that lets one node join the cluster. */
 export interface Invite {
@@ -192,14 +381,37 @@ export interface Invite {
   readonly createdMs: number;
   readonly expiresMs: number;
 }
-export const inviteCodec: wire.MessageCodec<Invite> = wire.message({
-  id: wire.text(1),
-  key: wire.bytes(2),
-  note: wire.text(3),
-  isVoter: wire.bool(4),
-  createdMs: wire.uint(5),
-  expiresMs: wire.uint(6),
-});
+export const inviteCodec: wire.MessageCodec<Invite> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Invite> = {
+      id: '',
+      key: wire.noBytes,
+      note: '',
+      isVoter: false,
+      createdMs: 0,
+      expiresMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.key = reader.readBytes(); break;
+        case 3: value.note = reader.readText(); break;
+        case 4: value.isVoter = reader.readBool(); break;
+        case 5: value.createdMs = reader.readUint(); break;
+        case 6: value.expiresMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeBytes(2, value.key);
+    writer.writeText(3, value.note);
+    writer.writeBool(4, value.isVoter);
+    writer.writeUint(5, value.createdMs);
+    writer.writeUint(6, value.expiresMs);
+  },
+);
 
 /** Binds a join invitation to the ID and public key of the node that used it. Only that node may use it again. */
 export interface InviteUsed {
@@ -207,19 +419,49 @@ export interface InviteUsed {
   readonly node: number;
   readonly pin: string;
 }
-export const inviteUsedCodec: wire.MessageCodec<InviteUsed> = wire.message({
-  id: wire.text(1),
-  node: wire.uint(2),
-  pin: wire.text(3),
-});
+export const inviteUsedCodec: wire.MessageCodec<InviteUsed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<InviteUsed> = {
+      id: '',
+      node: 0,
+      pin: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.node = reader.readUint(); break;
+        case 3: value.pin = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeUint(2, value.node);
+    writer.writeText(3, value.pin);
+  },
+);
 
 /** Deletes revoked or expired invitations. */
 export interface InvitesDeleted {
   readonly ids: readonly string[];
 }
-export const invitesDeletedCodec: wire.MessageCodec<InvitesDeleted> = wire.message({
-  ids: wire.repeatedText(1),
-});
+export const invitesDeletedCodec: wire.MessageCodec<InvitesDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<InvitesDeleted> = {
+      ids: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.ids); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.ids);
+  },
+);
 
 /** Whether autopilot should make a member a voter. */
 export interface MemberIntent {
@@ -228,11 +470,28 @@ export interface MemberIntent {
   /** Whether the node was removed from the cluster. */
   readonly isRemoved: boolean;
 }
-export const memberIntentCodec: wire.MessageCodec<MemberIntent> = wire.message({
-  node: wire.uint(1),
-  isVoter: wire.bool(2),
-  isRemoved: wire.bool(3),
-});
+export const memberIntentCodec: wire.MessageCodec<MemberIntent> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MemberIntent> = {
+      node: 0,
+      isVoter: false,
+      isRemoved: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.node = reader.readUint(); break;
+        case 2: value.isVoter = reader.readBool(); break;
+        case 3: value.isRemoved = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.node);
+    writer.writeBool(2, value.isVoter);
+    writer.writeBool(3, value.isRemoved);
+  },
+);
 
 /** Autopilot configuration. Durations are in seconds. */
 export interface AutopilotSettings {
@@ -244,22 +503,58 @@ export interface AutopilotSettings {
   readonly minQuorum: number;
   readonly serverStabilizationSeconds: number;
 }
-export const autopilotSettingsCodec: wire.MessageCodec<AutopilotSettings> = wire.message({
-  cleansUpDeadServers: wire.bool(1),
-  deadServerLastContactSeconds: wire.uint(2),
-  lastContactSeconds: wire.uint(3),
-  maxTrailingLogs: wire.uint(4),
-  minQuorum: wire.uint(5),
-  serverStabilizationSeconds: wire.uint(6),
-});
+export const autopilotSettingsCodec: wire.MessageCodec<AutopilotSettings> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AutopilotSettings> = {
+      cleansUpDeadServers: false,
+      deadServerLastContactSeconds: 0,
+      lastContactSeconds: 0,
+      maxTrailingLogs: 0,
+      minQuorum: 0,
+      serverStabilizationSeconds: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.cleansUpDeadServers = reader.readBool(); break;
+        case 2: value.deadServerLastContactSeconds = reader.readUint(); break;
+        case 3: value.lastContactSeconds = reader.readUint(); break;
+        case 4: value.maxTrailingLogs = reader.readUint(); break;
+        case 5: value.minQuorum = reader.readUint(); break;
+        case 6: value.serverStabilizationSeconds = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBool(1, value.cleansUpDeadServers);
+    writer.writeUint(2, value.deadServerLastContactSeconds);
+    writer.writeUint(3, value.lastContactSeconds);
+    writer.writeUint(4, value.maxTrailingLogs);
+    writer.writeUint(5, value.minQuorum);
+    writer.writeUint(6, value.serverStabilizationSeconds);
+  },
+);
 
 /** Starts an unmount. The mount receives no more requests. */
 export interface MountClosed {
   readonly id: string;
 }
-export const mountClosedCodec: wire.MessageCodec<MountClosed> = wire.message({
-  id: wire.text(1),
-});
+export const mountClosedCodec: wire.MessageCodec<MountClosed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountClosed> = {
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+  },
+);
 
 /** A rate limit or lease count quota. */
 export interface Quota {
@@ -280,27 +575,73 @@ export interface Quota {
   /** Whether a rate limit on a whole namespace also covers its descendants. */
   readonly isInheritable: boolean;
 }
-export const quotaCodec: wire.MessageCodec<Quota> = wire.message({
-  kind: wire.text(1),
-  name: wire.text(2),
-  path: wire.text(3),
-  milliRate: wire.uint(4),
-  intervalSeconds: wire.uint(5),
-  blockSeconds: wire.uint(6),
-  leasesMax: wire.uint(7),
-  role: wire.text(8),
-  namespacePath: wire.text(9),
-  isInheritable: wire.bool(10),
-});
+export const quotaCodec: wire.MessageCodec<Quota> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Quota> = {
+      kind: '',
+      name: '',
+      path: '',
+      milliRate: 0,
+      intervalSeconds: 0,
+      blockSeconds: 0,
+      leasesMax: 0,
+      role: '',
+      namespacePath: '',
+      isInheritable: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.kind = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        case 3: value.path = reader.readText(); break;
+        case 4: value.milliRate = reader.readUint(); break;
+        case 5: value.intervalSeconds = reader.readUint(); break;
+        case 6: value.blockSeconds = reader.readUint(); break;
+        case 7: value.leasesMax = reader.readUint(); break;
+        case 8: value.role = reader.readText(); break;
+        case 9: value.namespacePath = reader.readText(); break;
+        case 10: value.isInheritable = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.kind);
+    writer.writeText(2, value.name);
+    writer.writeText(3, value.path);
+    writer.writeUint(4, value.milliRate);
+    writer.writeUint(5, value.intervalSeconds);
+    writer.writeUint(6, value.blockSeconds);
+    writer.writeUint(7, value.leasesMax);
+    writer.writeText(8, value.role);
+    writer.writeText(9, value.namespacePath);
+    writer.writeBool(10, value.isInheritable);
+  },
+);
 
 export interface QuotaRemoved {
   readonly kind: string;
   readonly name: string;
 }
-export const quotaRemovedCodec: wire.MessageCodec<QuotaRemoved> = wire.message({
-  kind: wire.text(1),
-  name: wire.text(2),
-});
+export const quotaRemovedCodec: wire.MessageCodec<QuotaRemoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<QuotaRemoved> = {
+      kind: '',
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.kind = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.kind);
+    writer.writeText(2, value.name);
+  },
+);
 
 /** Changes a mount's path. Its data is keyed by mount ID and does not move. */
 export interface MountMoved {
@@ -308,19 +649,49 @@ export interface MountMoved {
   readonly path: string;
   readonly migration: string;
 }
-export const mountMovedCodec: wire.MessageCodec<MountMoved> = wire.message({
-  id: wire.text(1),
-  path: wire.text(2),
-  migration: wire.text(3),
-});
+export const mountMovedCodec: wire.MessageCodec<MountMoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountMoved> = {
+      id: '',
+      path: '',
+      migration: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.path = reader.readText(); break;
+        case 3: value.migration = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.path);
+    writer.writeText(3, value.migration);
+  },
+);
 
 /** Completes a remount after all leases under the previous path are revoked. */
 export interface RemountCompleted {
   readonly id: string;
 }
-export const remountCompletedCodec: wire.MessageCodec<RemountCompleted> = wire.message({
-  id: wire.text(1),
-});
+export const remountCompletedCodec: wire.MessageCodec<RemountCompleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RemountCompleted> = {
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+  },
+);
 
 /** A plugin in the cluster-wide catalog. */
 export interface RegisteredPlugin {
@@ -337,15 +708,40 @@ export interface RegisteredPlugin {
   /** "secret" or "auth". Empty for a database plugin. */
   readonly engineClass: string;
 }
-export const registeredPluginCodec: wire.MessageCodec<RegisteredPlugin> = wire.message({
-  name: wire.text(1),
-  version: wire.text(2),
-  command: wire.text(3),
-  sha256: wire.text(4),
-  args: wire.repeatedText(5),
-  env: wire.repeatedText(6),
-  engineClass: wire.text(7),
-});
+export const registeredPluginCodec: wire.MessageCodec<RegisteredPlugin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RegisteredPlugin> = {
+      name: '',
+      version: '',
+      command: '',
+      sha256: '',
+      args: [],
+      env: [],
+      engineClass: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.version = reader.readText(); break;
+        case 3: value.command = reader.readText(); break;
+        case 4: value.sha256 = reader.readText(); break;
+        case 5: reader.readRepeatedText(value.args); break;
+        case 6: reader.readRepeatedText(value.env); break;
+        case 7: value.engineClass = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.version);
+    writer.writeText(3, value.command);
+    writer.writeText(4, value.sha256);
+    writer.writeRepeatedText(5, value.args);
+    writer.writeRepeatedText(6, value.env);
+    writer.writeText(7, value.engineClass);
+  },
+);
 
 export interface PluginDeregistered {
   readonly name: string;
@@ -353,29 +749,74 @@ export interface PluginDeregistered {
   /** See `RegisteredPlugin`. */
   readonly engineClass: string;
 }
-export const pluginDeregisteredCodec: wire.MessageCodec<PluginDeregistered> = wire.message({
-  name: wire.text(1),
-  version: wire.text(2),
-  engineClass: wire.text(3),
-});
+export const pluginDeregisteredCodec: wire.MessageCodec<PluginDeregistered> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<PluginDeregistered> = {
+      name: '',
+      version: '',
+      engineClass: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.version = reader.readText(); break;
+        case 3: value.engineClass = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.version);
+    writer.writeText(3, value.engineClass);
+  },
+);
 
 /** Restarts a plugin on every node. */
 export interface PluginReloaded {
   readonly name: string;
 }
-export const pluginReloadedCodec: wire.MessageCodec<PluginReloaded> = wire.message({
-  name: wire.text(1),
-});
+export const pluginReloadedCodec: wire.MessageCodec<PluginReloaded> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<PluginReloaded> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export interface BackedUpShare {
   /** Fingerprint of the holder's PGP key. */
   readonly fingerprint: string;
   readonly encrypted: Uint8Array;
 }
-export const backedUpShareCodec: wire.MessageCodec<BackedUpShare> = wire.message({
-  fingerprint: wire.text(1),
-  encrypted: wire.bytes(2),
-});
+export const backedUpShareCodec: wire.MessageCodec<BackedUpShare> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<BackedUpShare> = {
+      fingerprint: '',
+      encrypted: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.fingerprint = reader.readText(); break;
+        case 2: value.encrypted = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.fingerprint);
+    writer.writeBytes(2, value.encrypted);
+  },
+);
 
 /** A backup of key shares, each encrypted with its holder's PGP key. */
 export interface ShareBackup {
@@ -383,23 +824,62 @@ export interface ShareBackup {
   readonly nonce: string;
   readonly shares: readonly BackedUpShare[];
 }
-export const shareBackupCodec: wire.MessageCodec<ShareBackup> = wire.message({
-  nonce: wire.text(1),
-  shares: wire.repeatedEmbed(2, backedUpShareCodec),
-});
+export const shareBackupCodec: wire.MessageCodec<ShareBackup> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ShareBackup> = {
+      nonce: '',
+      shares: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.nonce = reader.readText(); break;
+        case 2: reader.readRepeatedMessage(value.shares, backedUpShareCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.nonce);
+    writer.writeRepeatedMessage(2, value.shares, backedUpShareCodec);
+  },
+);
 
 export interface ShareBackupDeleted {
 }
-export const shareBackupDeletedCodec: wire.MessageCodec<ShareBackupDeleted> = wire.message({
-});
+export const shareBackupDeletedCodec: wire.MessageCodec<ShareBackupDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ShareBackupDeleted> = {
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        default: reader.skipField();
+      }
+    return value;
+  },
+  () => {
+  },
+);
 
 /** Paths that are exempt from quotas. */
 export interface QuotaSettings {
   readonly exemptPaths: readonly string[];
 }
-export const quotaSettingsCodec: wire.MessageCodec<QuotaSettings> = wire.message({
-  exemptPaths: wire.repeatedText(1),
-});
+export const quotaSettingsCodec: wire.MessageCodec<QuotaSettings> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<QuotaSettings> = {
+      exemptPaths: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.exemptPaths); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.exemptPaths);
+  },
+);
 
 /**
  * Records that an unmounted engine has no leases left. The mount record is kept temporarily: an in-flight request may
@@ -408,17 +888,43 @@ export const quotaSettingsCodec: wire.MessageCodec<QuotaSettings> = wire.message
 export interface MountDetached {
   readonly id: string;
 }
-export const mountDetachedCodec: wire.MessageCodec<MountDetached> = wire.message({
-  id: wire.text(1),
-});
+export const mountDetachedCodec: wire.MessageCodec<MountDetached> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountDetached> = {
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+  },
+);
 
 /** Records the first time that a node running a given Lockstep version became leader. */
 export interface LeaderVersionRecorded {
   readonly version: string;
 }
-export const leaderVersionRecordedCodec: wire.MessageCodec<LeaderVersionRecorded> = wire.message({
-  version: wire.text(1),
-});
+export const leaderVersionRecordedCodec: wire.MessageCodec<LeaderVersionRecorded> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<LeaderVersionRecorded> = {
+      version: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.version = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.version);
+  },
+);
 
 /** Records that a mount, or an object outside the mounts, came from a source Vault. */
 export interface ImportRecord {
@@ -431,45 +937,118 @@ export interface ImportRecord {
   /** For a renamed policy, its name in this cluster. */
   readonly localName: string;
 }
-export const importRecordCodec: wire.MessageCodec<ImportRecord> = wire.message({
-  path: wire.text(1),
-  state: wire.text(2),
-  source: wire.text(3),
-  localName: wire.text(4),
-});
+export const importRecordCodec: wire.MessageCodec<ImportRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ImportRecord> = {
+      path: '',
+      state: '',
+      source: '',
+      localName: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: value.state = reader.readText(); break;
+        case 3: value.source = reader.readText(); break;
+        case 4: value.localName = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeText(2, value.state);
+    writer.writeText(3, value.source);
+    writer.writeText(4, value.localName);
+  },
+);
 
 export interface ImportRecordDeleted {
   readonly path: string;
 }
-export const importRecordDeletedCodec: wire.MessageCodec<ImportRecordDeleted> = wire.message({
-  path: wire.text(1),
-});
+export const importRecordDeletedCodec: wire.MessageCodec<ImportRecordDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ImportRecordDeleted> = {
+      path: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+  },
+);
 
 /** Sets the base URL that reaches the cluster in any region. */
 export interface ClusterAddressSet {
   readonly address: string;
 }
-export const clusterAddressSetCodec: wire.MessageCodec<ClusterAddressSet> = wire.message({
-  address: wire.text(1),
-});
+export const clusterAddressSetCodec: wire.MessageCodec<ClusterAddressSet> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ClusterAddressSet> = {
+      address: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.address = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.address);
+  },
+);
 
 /** Allows new keys while a standby region is unavailable. */
 export interface StandbyWaived {
   /** 0 ends the waiver. */
   readonly untilMs: number;
 }
-export const standbyWaivedCodec: wire.MessageCodec<StandbyWaived> = wire.message({
-  untilMs: wire.uint(1),
-});
+export const standbyWaivedCodec: wire.MessageCodec<StandbyWaived> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StandbyWaived> = {
+      untilMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.untilMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.untilMs);
+  },
+);
 
 export interface MountPluginChanged {
   readonly id: string;
   readonly plugin: MountPlugin | undefined;
 }
-export const mountPluginChangedCodec: wire.MessageCodec<MountPluginChanged> = wire.message({
-  id: wire.text(1),
-  plugin: wire.embed(2, mountPluginCodec),
-});
+export const mountPluginChangedCodec: wire.MessageCodec<MountPluginChanged> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountPluginChanged> = {
+      id: '',
+      plugin: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.plugin = reader.readMessage(mountPluginCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeMessage(2, value.plugin, mountPluginCodec);
+  },
+);
 
 export interface ExternalKeyConnection {
   /** The region whose nodes use this connection. The connection with an empty region serves all other nodes. */
@@ -479,11 +1058,28 @@ export interface ExternalKeyConnection {
   /** The PIN, secret key or token. */
   readonly credential: Secret;
 }
-export const externalKeyConnectionCodec: wire.MessageCodec<ExternalKeyConnection> = wire.message({
-  region: wire.text(1),
-  settings: wire.repeatedEmbed(2, mountOptionCodec),
-  credential: wire.secretBytes(3),
-});
+export const externalKeyConnectionCodec: wire.MessageCodec<ExternalKeyConnection> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ExternalKeyConnection> = {
+      region: '',
+      settings: [],
+      credential: wire.createEmptySecret(),
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.region = reader.readText(); break;
+        case 2: reader.readRepeatedMessage(value.settings, mountOptionCodec); break;
+        case 3: value.credential = reader.readSecret(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.region);
+    writer.writeRepeatedMessage(2, value.settings, mountOptionCodec);
+    writer.writeSecret(3, value.credential);
+  },
+);
 
 export interface ExternalKeyRecord {
   readonly name: string;
@@ -494,12 +1090,31 @@ export interface ExternalKeyRecord {
   /** IDs of the mounts that may sign. Some of them may no longer exist. */
   readonly grants: readonly string[];
 }
-export const externalKeyRecordCodec: wire.MessageCodec<ExternalKeyRecord> = wire.message({
-  name: wire.text(1),
-  settings: wire.repeatedEmbed(2, mountOptionCodec),
-  publicKey: wire.bytes(3),
-  grants: wire.repeatedText(4),
-});
+export const externalKeyRecordCodec: wire.MessageCodec<ExternalKeyRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ExternalKeyRecord> = {
+      name: '',
+      settings: [],
+      publicKey: wire.noBytes,
+      grants: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: reader.readRepeatedMessage(value.settings, mountOptionCodec); break;
+        case 3: value.publicKey = reader.readBytes(); break;
+        case 4: reader.readRepeatedText(value.grants); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeRepeatedMessage(2, value.settings, mountOptionCodec);
+    writer.writeBytes(3, value.publicKey);
+    writer.writeRepeatedText(4, value.grants);
+  },
+);
 
 /** An HSM or KMS with its keys and their grants. */
 export interface ExternalKeyConfig {
@@ -509,19 +1124,51 @@ export interface ExternalKeyConfig {
   readonly connections: readonly ExternalKeyConnection[];
   readonly keys: readonly ExternalKeyRecord[];
 }
-export const externalKeyConfigCodec: wire.MessageCodec<ExternalKeyConfig> = wire.message({
-  name: wire.text(1),
-  plugin: wire.text(2),
-  connections: wire.repeatedEmbed(3, externalKeyConnectionCodec),
-  keys: wire.repeatedEmbed(4, externalKeyRecordCodec),
-});
+export const externalKeyConfigCodec: wire.MessageCodec<ExternalKeyConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ExternalKeyConfig> = {
+      name: '',
+      plugin: '',
+      connections: [],
+      keys: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.plugin = reader.readText(); break;
+        case 3: reader.readRepeatedMessage(value.connections, externalKeyConnectionCodec); break;
+        case 4: reader.readRepeatedMessage(value.keys, externalKeyRecordCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.plugin);
+    writer.writeRepeatedMessage(3, value.connections, externalKeyConnectionCodec);
+    writer.writeRepeatedMessage(4, value.keys, externalKeyRecordCodec);
+  },
+);
 
 export interface ExternalKeyConfigDeleted {
   readonly name: string;
 }
-export const externalKeyConfigDeletedCodec: wire.MessageCodec<ExternalKeyConfigDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const externalKeyConfigDeletedCodec: wire.MessageCodec<ExternalKeyConfigDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ExternalKeyConfigDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Selects the version that a plugin's new and reloaded mounts get. */
 export interface PluginPinned {
@@ -531,20 +1178,50 @@ export interface PluginPinned {
   /** See `RegisteredPlugin`. */
   readonly engineClass: string;
 }
-export const pluginPinnedCodec: wire.MessageCodec<PluginPinned> = wire.message({
-  name: wire.text(1),
-  version: wire.text(2),
-  engineClass: wire.text(3),
-});
+export const pluginPinnedCodec: wire.MessageCodec<PluginPinned> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<PluginPinned> = {
+      name: '',
+      version: '',
+      engineClass: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.version = reader.readText(); break;
+        case 3: value.engineClass = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.version);
+    writer.writeText(3, value.engineClass);
+  },
+);
 
 /** Replaces the list of CAs that the cluster does not use, but that an operator can adopt. */
 export interface RetainedClusterCas {
   /** The most recently replaced CA is first. */
   readonly cas: readonly ClusterCa[];
 }
-export const retainedClusterCasCodec: wire.MessageCodec<RetainedClusterCas> = wire.message({
-  cas: wire.repeatedEmbed(1, clusterCaCodec),
-});
+export const retainedClusterCasCodec: wire.MessageCodec<RetainedClusterCas> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RetainedClusterCas> = {
+      cas: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.cas, clusterCaCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.cas, clusterCaCodec);
+  },
+);
 
 export interface DeclaredValue {
   /** The field's name. For a plugin with a version, it is followed by "@" and the version. */
@@ -554,11 +1231,28 @@ export interface DeclaredValue {
   /** True if a write that was not recorded, or a restore, may have replaced the value. */
   readonly isUnconfirmed: boolean;
 }
-export const declaredValueCodec: wire.MessageCodec<DeclaredValue> = wire.message({
-  name: wire.text(1),
-  hash: wire.secretBytes(2),
-  isUnconfirmed: wire.bool(3),
-});
+export const declaredValueCodec: wire.MessageCodec<DeclaredValue> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DeclaredValue> = {
+      name: '',
+      hash: wire.createEmptySecret(),
+      isUnconfirmed: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.hash = reader.readSecret(); break;
+        case 3: value.isUnconfirmed = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeSecret(2, value.hash);
+    writer.writeBool(3, value.isUnconfirmed);
+  },
+);
 
 /** The hashes of the write-only values that a cluster file has last declared for one object. */
 export interface DeclaredValues {
@@ -570,21 +1264,55 @@ export interface DeclaredValues {
   readonly key: Secret;
   readonly values: readonly DeclaredValue[];
 }
-export const declaredValuesCodec: wire.MessageCodec<DeclaredValues> = wire.message({
-  mount: wire.text(1),
-  path: wire.text(2),
-  key: wire.secretBytes(3),
-  values: wire.repeatedEmbed(4, declaredValueCodec),
-});
+export const declaredValuesCodec: wire.MessageCodec<DeclaredValues> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DeclaredValues> = {
+      mount: '',
+      path: '',
+      key: wire.createEmptySecret(),
+      values: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        case 2: value.path = reader.readText(); break;
+        case 3: value.key = reader.readSecret(); break;
+        case 4: reader.readRepeatedMessage(value.values, declaredValueCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+    writer.writeText(2, value.path);
+    writer.writeSecret(3, value.key);
+    writer.writeRepeatedMessage(4, value.values, declaredValueCodec);
+  },
+);
 
 export interface DeclaredValuesDeleted {
   readonly mount: string;
   readonly paths: readonly string[];
 }
-export const declaredValuesDeletedCodec: wire.MessageCodec<DeclaredValuesDeleted> = wire.message({
-  mount: wire.text(1),
-  paths: wire.repeatedText(2),
-});
+export const declaredValuesDeletedCodec: wire.MessageCodec<DeclaredValuesDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DeclaredValuesDeleted> = {
+      mount: '',
+      paths: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.paths); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+    writer.writeRepeatedText(2, value.paths);
+  },
+);
 
 export type SystemFact =
   | ({ readonly type: 'mountEnabled' } & MountRecord)
@@ -622,7 +1350,7 @@ export type SystemFact =
   | ({ readonly type: 'clusterCasRetained' } & RetainedClusterCas)
   | ({ readonly type: 'declaredValuesRecorded' } & DeclaredValues)
   | ({ readonly type: 'declaredValuesDeleted' } & DeclaredValuesDeleted);
-export const systemFacts: wire.Codec<SystemFact> = wire.createFactCodec({
+export const systemFacts: wire.Codec<SystemFact> = /* @__PURE__ */ wire.createFactCodec({
   mountEnabled: [1, mountRecordCodec],
   mountDisabled: [2, mountDisabledCodec],
   mountTuned: [3, mountTunedCodec],
@@ -663,9 +1391,22 @@ export const systemFacts: wire.Codec<SystemFact> = wire.createFactCodec({
 export interface StoredQuotas {
   readonly quotas: readonly Quota[];
 }
-export const storedQuotasCodec: wire.MessageCodec<StoredQuotas> = wire.message({
-  quotas: wire.repeatedEmbed(1, quotaCodec),
-});
+export const storedQuotasCodec: wire.MessageCodec<StoredQuotas> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredQuotas> = {
+      quotas: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.quotas, quotaCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.quotas, quotaCodec);
+  },
+);
 
 /** State record of a registered plugin. */
 export interface StoredPlugin {
@@ -674,46 +1415,119 @@ export interface StoredPlugin {
   readonly reloads: number;
   readonly isPinned: boolean;
 }
-export const storedPluginCodec: wire.MessageCodec<StoredPlugin> = wire.message({
-  registered: wire.embed(1, registeredPluginCodec),
-  reloads: wire.uint(2),
-  isPinned: wire.bool(3),
-});
+export const storedPluginCodec: wire.MessageCodec<StoredPlugin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredPlugin> = {
+      registered: undefined,
+      reloads: 0,
+      isPinned: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.registered = reader.readMessage(registeredPluginCodec); break;
+        case 2: value.reloads = reader.readUint(); break;
+        case 3: value.isPinned = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.registered, registeredPluginCodec);
+    writer.writeUint(2, value.reloads);
+    writer.writeBool(3, value.isPinned);
+  },
+);
 
 export interface StoredPlugins {
   readonly plugins: readonly StoredPlugin[];
 }
-export const storedPluginsCodec: wire.MessageCodec<StoredPlugins> = wire.message({
-  plugins: wire.repeatedEmbed(1, storedPluginCodec),
-});
+export const storedPluginsCodec: wire.MessageCodec<StoredPlugins> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredPlugins> = {
+      plugins: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.plugins, storedPluginCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.plugins, storedPluginCodec);
+  },
+);
 
 /** The mount table, stored under the key `mounts`. */
 export interface StoredMounts {
   /** Mounts sorted by path, with any later tuning applied. */
   readonly mounts: readonly MountRecord[];
 }
-export const storedMountsCodec: wire.MessageCodec<StoredMounts> = wire.message({
-  mounts: wire.repeatedEmbed(1, mountRecordCodec),
-});
+export const storedMountsCodec: wire.MessageCodec<StoredMounts> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredMounts> = {
+      mounts: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.mounts, mountRecordCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.mounts, mountRecordCodec);
+  },
+);
 
 /** A mount that was recently disabled, kept so that its last credentials can still be revoked. */
 export interface StoredDetachedMount {
   readonly mount: MountRecord | undefined;
   readonly detachedMs: number;
 }
-export const storedDetachedMountCodec: wire.MessageCodec<StoredDetachedMount> = wire.message({
-  mount: wire.embed(1, mountRecordCodec),
-  detachedMs: wire.uint(2),
-});
+export const storedDetachedMountCodec: wire.MessageCodec<StoredDetachedMount> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredDetachedMount> = {
+      mount: undefined,
+      detachedMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readMessage(mountRecordCodec); break;
+        case 2: value.detachedMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.mount, mountRecordCodec);
+    writer.writeUint(2, value.detachedMs);
+  },
+);
 
 export interface InviteUse {
   readonly node: number;
   readonly pin: string;
 }
-export const inviteUseCodec: wire.MessageCodec<InviteUse> = wire.message({
-  node: wire.uint(1),
-  pin: wire.text(2),
-});
+export const inviteUseCodec: wire.MessageCodec<InviteUse> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<InviteUse> = {
+      node: 0,
+      pin: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.node = reader.readUint(); break;
+        case 2: value.pin = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.node);
+    writer.writeText(2, value.pin);
+  },
+);
 
 /** A join invitation. It is retained until expiry even after use, so that the same node can retry. */
 export interface StoredInvite {
@@ -726,30 +1540,83 @@ export interface StoredInvite {
   /** The node that used the invitation. Absent if it is unused. */
   readonly use: InviteUse | undefined;
 }
-export const storedInviteCodec: wire.MessageCodec<StoredInvite> = wire.message({
-  id: wire.text(1),
-  key: wire.bytes(2),
-  note: wire.text(3),
-  isVoter: wire.bool(4),
-  createdMs: wire.uint(5),
-  expiresMs: wire.uint(6),
-  use: wire.embed(7, inviteUseCodec),
-});
+export const storedInviteCodec: wire.MessageCodec<StoredInvite> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredInvite> = {
+      id: '',
+      key: wire.noBytes,
+      note: '',
+      isVoter: false,
+      createdMs: 0,
+      expiresMs: 0,
+      use: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.key = reader.readBytes(); break;
+        case 3: value.note = reader.readText(); break;
+        case 4: value.isVoter = reader.readBool(); break;
+        case 5: value.createdMs = reader.readUint(); break;
+        case 6: value.expiresMs = reader.readUint(); break;
+        case 7: value.use = reader.readMessage(inviteUseCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeBytes(2, value.key);
+    writer.writeText(3, value.note);
+    writer.writeBool(4, value.isVoter);
+    writer.writeUint(5, value.createdMs);
+    writer.writeUint(6, value.expiresMs);
+    writer.writeMessage(7, value.use, inviteUseCodec);
+  },
+);
 
 /** A Lockstep version, and the time when a node running it first became leader. */
 export interface LeaderVersion {
   readonly version: string;
   readonly sinceMs: number;
 }
-export const leaderVersionCodec: wire.MessageCodec<LeaderVersion> = wire.message({
-  version: wire.text(1),
-  sinceMs: wire.uint(2),
-});
+export const leaderVersionCodec: wire.MessageCodec<LeaderVersion> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<LeaderVersion> = {
+      version: '',
+      sinceMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.version = reader.readText(); break;
+        case 2: value.sinceMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.version);
+    writer.writeUint(2, value.sinceMs);
+  },
+);
 
 /** The Lockstep versions that leaders have run, oldest first. */
 export interface LeaderVersions {
   readonly versions: readonly LeaderVersion[];
 }
-export const leaderVersionsCodec: wire.MessageCodec<LeaderVersions> = wire.message({
-  versions: wire.repeatedEmbed(1, leaderVersionCodec),
-});
+export const leaderVersionsCodec: wire.MessageCodec<LeaderVersions> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<LeaderVersions> = {
+      versions: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.versions, leaderVersionCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.versions, leaderVersionCodec);
+  },
+);

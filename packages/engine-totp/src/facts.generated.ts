@@ -13,33 +13,88 @@ export interface KeyWritten {
   readonly skew: number;
   readonly name: string;
 }
-export const keyWrittenCodec: wire.MessageCodec<KeyWritten> = wire.message({
-  secret: wire.bytes(1),
-  issuer: wire.text(2),
-  accountName: wire.text(3),
-  algorithm: wire.text(4),
-  digits: wire.uint(5),
-  periodSeconds: wire.uint(6),
-  skew: wire.uint(7),
-  name: wire.text(8),
-});
+export const keyWrittenCodec: wire.MessageCodec<KeyWritten> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeyWritten> = {
+      secret: wire.noBytes,
+      issuer: '',
+      accountName: '',
+      algorithm: '',
+      digits: 0,
+      periodSeconds: 0,
+      skew: 0,
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.secret = reader.readBytes(); break;
+        case 2: value.issuer = reader.readText(); break;
+        case 3: value.accountName = reader.readText(); break;
+        case 4: value.algorithm = reader.readText(); break;
+        case 5: value.digits = reader.readUint(); break;
+        case 6: value.periodSeconds = reader.readUint(); break;
+        case 7: value.skew = reader.readUint(); break;
+        case 8: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBytes(1, value.secret);
+    writer.writeText(2, value.issuer);
+    writer.writeText(3, value.accountName);
+    writer.writeText(4, value.algorithm);
+    writer.writeUint(5, value.digits);
+    writer.writeUint(6, value.periodSeconds);
+    writer.writeUint(7, value.skew);
+    writer.writeText(8, value.name);
+  },
+);
 
 export interface KeyDeleted {
   readonly name: string;
 }
-export const keyDeletedCodec: wire.MessageCodec<KeyDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const keyDeletedCodec: wire.MessageCodec<KeyDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeyDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Marks the code of one period as used, to prevent replay. */
 export interface CodeUsed {
   readonly name: string;
   readonly counter: number;
 }
-export const codeUsedCodec: wire.MessageCodec<CodeUsed> = wire.message({
-  name: wire.text(1),
-  counter: wire.uint(2),
-});
+export const codeUsedCodec: wire.MessageCodec<CodeUsed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CodeUsed> = {
+      name: '',
+      counter: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.counter = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeUint(2, value.counter);
+  },
+);
 
 /** Records a failed TOTP validation. */
 export interface CodeRejected {
@@ -47,18 +102,35 @@ export interface CodeRejected {
   readonly lockedUntilMs: number;
   readonly name: string;
 }
-export const codeRejectedCodec: wire.MessageCodec<CodeRejected> = wire.message({
-  count: wire.uint(1),
-  lockedUntilMs: wire.uint(2),
-  name: wire.text(3),
-});
+export const codeRejectedCodec: wire.MessageCodec<CodeRejected> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CodeRejected> = {
+      count: 0,
+      lockedUntilMs: 0,
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.count = reader.readUint(); break;
+        case 2: value.lockedUntilMs = reader.readUint(); break;
+        case 3: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.count);
+    writer.writeUint(2, value.lockedUntilMs);
+    writer.writeText(3, value.name);
+  },
+);
 
 export type TotpFact =
   | ({ readonly type: 'keyWritten' } & KeyWritten)
   | ({ readonly type: 'keyDeleted' } & KeyDeleted)
   | ({ readonly type: 'codeUsed' } & CodeUsed)
   | ({ readonly type: 'codeRejected' } & CodeRejected);
-export const totpFacts: wire.Codec<TotpFact> = wire.createFactCodec({
+export const totpFacts: wire.Codec<TotpFact> = /* @__PURE__ */ wire.createFactCodec({
   keyWritten: [1, keyWrittenCodec],
   keyDeleted: [2, keyDeletedCodec],
   codeUsed: [3, codeUsedCodec],
@@ -77,23 +149,61 @@ export interface TotpKey {
   /** The number of periods before and after the current one whose codes are also accepted. */
   readonly skew: number;
 }
-export const totpKeyCodec: wire.MessageCodec<TotpKey> = wire.message({
-  secret: wire.bytes(1),
-  issuer: wire.text(2),
-  accountName: wire.text(3),
-  algorithm: wire.text(4),
-  digits: wire.uint(5),
-  periodSeconds: wire.uint(6),
-  skew: wire.uint(7),
-});
+export const totpKeyCodec: wire.MessageCodec<TotpKey> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TotpKey> = {
+      secret: wire.noBytes,
+      issuer: '',
+      accountName: '',
+      algorithm: '',
+      digits: 0,
+      periodSeconds: 0,
+      skew: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.secret = reader.readBytes(); break;
+        case 2: value.issuer = reader.readText(); break;
+        case 3: value.accountName = reader.readText(); break;
+        case 4: value.algorithm = reader.readText(); break;
+        case 5: value.digits = reader.readUint(); break;
+        case 6: value.periodSeconds = reader.readUint(); break;
+        case 7: value.skew = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBytes(1, value.secret);
+    writer.writeText(2, value.issuer);
+    writer.writeText(3, value.accountName);
+    writer.writeText(4, value.algorithm);
+    writer.writeUint(5, value.digits);
+    writer.writeUint(6, value.periodSeconds);
+    writer.writeUint(7, value.skew);
+  },
+);
 
 /** State record of the time steps whose codes were recently accepted. */
 export interface UsedCodes {
   readonly counters: readonly number[];
 }
-export const usedCodesCodec: wire.MessageCodec<UsedCodes> = wire.message({
-  counters: wire.repeatedUint(1),
-});
+export const usedCodesCodec: wire.MessageCodec<UsedCodes> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UsedCodes> = {
+      counters: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedUint(value.counters); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedUint(1, value.counters);
+  },
+);
 
 /** State record of the number of wrong codes submitted for a key since its last valid code. */
 export interface Failures {
@@ -101,7 +211,22 @@ export interface Failures {
   /** Validation of codes is refused until this time, in milliseconds since the Unix epoch. */
   readonly lockedUntilMs: number;
 }
-export const failuresCodec: wire.MessageCodec<Failures> = wire.message({
-  count: wire.uint(1),
-  lockedUntilMs: wire.uint(2),
-});
+export const failuresCodec: wire.MessageCodec<Failures> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Failures> = {
+      count: 0,
+      lockedUntilMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.count = reader.readUint(); break;
+        case 2: value.lockedUntilMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.count);
+    writer.writeUint(2, value.lockedUntilMs);
+  },
+);

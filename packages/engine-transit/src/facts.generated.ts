@@ -6,10 +6,25 @@ export interface BackupRecord {
   readonly atMs: number;
   readonly version: number;
 }
-export const backupRecordCodec: wire.MessageCodec<BackupRecord> = wire.message({
-  atMs: wire.uint(1),
-  version: wire.uint(2),
-});
+export const backupRecordCodec: wire.MessageCodec<BackupRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<BackupRecord> = {
+      atMs: 0,
+      version: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.atMs = reader.readUint(); break;
+        case 2: value.version = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.atMs);
+    writer.writeUint(2, value.version);
+  },
+);
 
 export interface NumberedVersion {
   readonly createdMs: number;
@@ -27,15 +42,40 @@ export interface NumberedVersion {
   readonly certificateChain: readonly Uint8Array[];
   readonly number: number;
 }
-export const numberedVersionCodec: wire.MessageCodec<NumberedVersion> = wire.message({
-  createdMs: wire.uint(1),
-  secret: wire.bytes(2),
-  publicKey: wire.bytes(3),
-  hmacKey: wire.bytes(4),
-  convergentVersion: wire.uint(5),
-  certificateChain: wire.repeatedBytes(6),
-  number: wire.uint(7),
-});
+export const numberedVersionCodec: wire.MessageCodec<NumberedVersion> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NumberedVersion> = {
+      createdMs: 0,
+      secret: wire.noBytes,
+      publicKey: wire.noBytes,
+      hmacKey: wire.noBytes,
+      convergentVersion: 0,
+      certificateChain: [],
+      number: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.createdMs = reader.readUint(); break;
+        case 2: value.secret = reader.readBytes(); break;
+        case 3: value.publicKey = reader.readBytes(); break;
+        case 4: value.hmacKey = reader.readBytes(); break;
+        case 5: value.convergentVersion = reader.readUint(); break;
+        case 6: reader.readRepeatedBytes(value.certificateChain); break;
+        case 7: value.number = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.createdMs);
+    writer.writeBytes(2, value.secret);
+    writer.writeBytes(3, value.publicKey);
+    writer.writeBytes(4, value.hmacKey);
+    writer.writeUint(5, value.convergentVersion);
+    writer.writeRepeatedBytes(6, value.certificateChain);
+    writer.writeUint(7, value.number);
+  },
+);
 
 /** Stores a generated, imported or restored key, replacing any key with the same name. */
 export interface KeyCreated {
@@ -63,27 +103,76 @@ export interface KeyCreated {
   readonly name: string;
   readonly versions: readonly NumberedVersion[];
 }
-export const keyCreatedCodec: wire.MessageCodec<KeyCreated> = wire.message({
-  keyType: wire.text(1),
-  isDerived: wire.bool(2),
-  isConvergent: wire.bool(3),
-  isExportable: wire.bool(4),
-  allowsBackup: wire.bool(5),
-  allowsDeletion: wire.bool(6),
-  minEncryptionVersion: wire.uint(7),
-  minDecryptionVersion: wire.uint(8),
-  minAvailableVersion: wire.uint(9),
-  latestVersion: wire.uint(10),
-  autoRotateSeconds: wire.uint(11),
-  isImported: wire.bool(12),
-  mayRotateImported: wire.bool(13),
-  isSoftDeleted: wire.bool(14),
-  hmacKeyBytes: wire.uint(15),
-  backup: wire.embed(16, backupRecordCodec),
-  restore: wire.embed(17, backupRecordCodec),
-  name: wire.text(18),
-  versions: wire.repeatedEmbed(19, numberedVersionCodec),
-});
+export const keyCreatedCodec: wire.MessageCodec<KeyCreated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeyCreated> = {
+      keyType: '',
+      isDerived: false,
+      isConvergent: false,
+      isExportable: false,
+      allowsBackup: false,
+      allowsDeletion: false,
+      minEncryptionVersion: 0,
+      minDecryptionVersion: 0,
+      minAvailableVersion: 0,
+      latestVersion: 0,
+      autoRotateSeconds: 0,
+      isImported: false,
+      mayRotateImported: false,
+      isSoftDeleted: false,
+      hmacKeyBytes: 0,
+      backup: undefined,
+      restore: undefined,
+      name: '',
+      versions: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keyType = reader.readText(); break;
+        case 2: value.isDerived = reader.readBool(); break;
+        case 3: value.isConvergent = reader.readBool(); break;
+        case 4: value.isExportable = reader.readBool(); break;
+        case 5: value.allowsBackup = reader.readBool(); break;
+        case 6: value.allowsDeletion = reader.readBool(); break;
+        case 7: value.minEncryptionVersion = reader.readUint(); break;
+        case 8: value.minDecryptionVersion = reader.readUint(); break;
+        case 9: value.minAvailableVersion = reader.readUint(); break;
+        case 10: value.latestVersion = reader.readUint(); break;
+        case 11: value.autoRotateSeconds = reader.readUint(); break;
+        case 12: value.isImported = reader.readBool(); break;
+        case 13: value.mayRotateImported = reader.readBool(); break;
+        case 14: value.isSoftDeleted = reader.readBool(); break;
+        case 15: value.hmacKeyBytes = reader.readUint(); break;
+        case 16: value.backup = reader.readMessage(backupRecordCodec); break;
+        case 17: value.restore = reader.readMessage(backupRecordCodec); break;
+        case 18: value.name = reader.readText(); break;
+        case 19: reader.readRepeatedMessage(value.versions, numberedVersionCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.keyType);
+    writer.writeBool(2, value.isDerived);
+    writer.writeBool(3, value.isConvergent);
+    writer.writeBool(4, value.isExportable);
+    writer.writeBool(5, value.allowsBackup);
+    writer.writeBool(6, value.allowsDeletion);
+    writer.writeUint(7, value.minEncryptionVersion);
+    writer.writeUint(8, value.minDecryptionVersion);
+    writer.writeUint(9, value.minAvailableVersion);
+    writer.writeUint(10, value.latestVersion);
+    writer.writeUint(11, value.autoRotateSeconds);
+    writer.writeBool(12, value.isImported);
+    writer.writeBool(13, value.mayRotateImported);
+    writer.writeBool(14, value.isSoftDeleted);
+    writer.writeUint(15, value.hmacKeyBytes);
+    writer.writeMessage(16, value.backup, backupRecordCodec);
+    writer.writeMessage(17, value.restore, backupRecordCodec);
+    writer.writeText(18, value.name);
+    writer.writeRepeatedMessage(19, value.versions, numberedVersionCodec);
+  },
+);
 
 /** Adds the next key version or updates an existing one. */
 export interface VersionWritten {
@@ -103,16 +192,43 @@ export interface VersionWritten {
   readonly number: number;
   readonly name: string;
 }
-export const versionWrittenCodec: wire.MessageCodec<VersionWritten> = wire.message({
-  createdMs: wire.uint(1),
-  secret: wire.bytes(2),
-  publicKey: wire.bytes(3),
-  hmacKey: wire.bytes(4),
-  convergentVersion: wire.uint(5),
-  certificateChain: wire.repeatedBytes(6),
-  number: wire.uint(7),
-  name: wire.text(8),
-});
+export const versionWrittenCodec: wire.MessageCodec<VersionWritten> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<VersionWritten> = {
+      createdMs: 0,
+      secret: wire.noBytes,
+      publicKey: wire.noBytes,
+      hmacKey: wire.noBytes,
+      convergentVersion: 0,
+      certificateChain: [],
+      number: 0,
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.createdMs = reader.readUint(); break;
+        case 2: value.secret = reader.readBytes(); break;
+        case 3: value.publicKey = reader.readBytes(); break;
+        case 4: value.hmacKey = reader.readBytes(); break;
+        case 5: value.convergentVersion = reader.readUint(); break;
+        case 6: reader.readRepeatedBytes(value.certificateChain); break;
+        case 7: value.number = reader.readUint(); break;
+        case 8: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.createdMs);
+    writer.writeBytes(2, value.secret);
+    writer.writeBytes(3, value.publicKey);
+    writer.writeBytes(4, value.hmacKey);
+    writer.writeUint(5, value.convergentVersion);
+    writer.writeRepeatedBytes(6, value.certificateChain);
+    writer.writeUint(7, value.number);
+    writer.writeText(8, value.name);
+  },
+);
 
 /** Updates a key's settings and deletes versions below the minimum available version. */
 export interface KeyConfigured {
@@ -139,49 +255,135 @@ export interface KeyConfigured {
   readonly restore: BackupRecord | undefined;
   readonly name: string;
 }
-export const keyConfiguredCodec: wire.MessageCodec<KeyConfigured> = wire.message({
-  keyType: wire.text(1),
-  isDerived: wire.bool(2),
-  isConvergent: wire.bool(3),
-  isExportable: wire.bool(4),
-  allowsBackup: wire.bool(5),
-  allowsDeletion: wire.bool(6),
-  minEncryptionVersion: wire.uint(7),
-  minDecryptionVersion: wire.uint(8),
-  minAvailableVersion: wire.uint(9),
-  latestVersion: wire.uint(10),
-  autoRotateSeconds: wire.uint(11),
-  isImported: wire.bool(12),
-  mayRotateImported: wire.bool(13),
-  isSoftDeleted: wire.bool(14),
-  hmacKeyBytes: wire.uint(15),
-  backup: wire.embed(16, backupRecordCodec),
-  restore: wire.embed(17, backupRecordCodec),
-  name: wire.text(18),
-});
+export const keyConfiguredCodec: wire.MessageCodec<KeyConfigured> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeyConfigured> = {
+      keyType: '',
+      isDerived: false,
+      isConvergent: false,
+      isExportable: false,
+      allowsBackup: false,
+      allowsDeletion: false,
+      minEncryptionVersion: 0,
+      minDecryptionVersion: 0,
+      minAvailableVersion: 0,
+      latestVersion: 0,
+      autoRotateSeconds: 0,
+      isImported: false,
+      mayRotateImported: false,
+      isSoftDeleted: false,
+      hmacKeyBytes: 0,
+      backup: undefined,
+      restore: undefined,
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keyType = reader.readText(); break;
+        case 2: value.isDerived = reader.readBool(); break;
+        case 3: value.isConvergent = reader.readBool(); break;
+        case 4: value.isExportable = reader.readBool(); break;
+        case 5: value.allowsBackup = reader.readBool(); break;
+        case 6: value.allowsDeletion = reader.readBool(); break;
+        case 7: value.minEncryptionVersion = reader.readUint(); break;
+        case 8: value.minDecryptionVersion = reader.readUint(); break;
+        case 9: value.minAvailableVersion = reader.readUint(); break;
+        case 10: value.latestVersion = reader.readUint(); break;
+        case 11: value.autoRotateSeconds = reader.readUint(); break;
+        case 12: value.isImported = reader.readBool(); break;
+        case 13: value.mayRotateImported = reader.readBool(); break;
+        case 14: value.isSoftDeleted = reader.readBool(); break;
+        case 15: value.hmacKeyBytes = reader.readUint(); break;
+        case 16: value.backup = reader.readMessage(backupRecordCodec); break;
+        case 17: value.restore = reader.readMessage(backupRecordCodec); break;
+        case 18: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.keyType);
+    writer.writeBool(2, value.isDerived);
+    writer.writeBool(3, value.isConvergent);
+    writer.writeBool(4, value.isExportable);
+    writer.writeBool(5, value.allowsBackup);
+    writer.writeBool(6, value.allowsDeletion);
+    writer.writeUint(7, value.minEncryptionVersion);
+    writer.writeUint(8, value.minDecryptionVersion);
+    writer.writeUint(9, value.minAvailableVersion);
+    writer.writeUint(10, value.latestVersion);
+    writer.writeUint(11, value.autoRotateSeconds);
+    writer.writeBool(12, value.isImported);
+    writer.writeBool(13, value.mayRotateImported);
+    writer.writeBool(14, value.isSoftDeleted);
+    writer.writeUint(15, value.hmacKeyBytes);
+    writer.writeMessage(16, value.backup, backupRecordCodec);
+    writer.writeMessage(17, value.restore, backupRecordCodec);
+    writer.writeText(18, value.name);
+  },
+);
 
 export interface KeyDeleted {
   readonly name: string;
 }
-export const keyDeletedCodec: wire.MessageCodec<KeyDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const keyDeletedCodec: wire.MessageCodec<KeyDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeyDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export interface MountSettings {
   /** Whether encrypting with an unknown key fails instead of creating the key. */
   readonly disableUpsert: boolean;
 }
-export const mountSettingsCodec: wire.MessageCodec<MountSettings> = wire.message({
-  disableUpsert: wire.bool(1),
-});
+export const mountSettingsCodec: wire.MessageCodec<MountSettings> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountSettings> = {
+      disableUpsert: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.disableUpsert = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBool(1, value.disableUpsert);
+  },
+);
 
 /** Records the private key that decrypts imported key material. Clients encrypt that material with its public key. */
 export interface WrappingKeyGenerated {
   readonly pkcs8: Uint8Array;
 }
-export const wrappingKeyGeneratedCodec: wire.MessageCodec<WrappingKeyGenerated> = wire.message({
-  pkcs8: wire.bytes(1),
-});
+export const wrappingKeyGeneratedCodec: wire.MessageCodec<WrappingKeyGenerated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<WrappingKeyGenerated> = {
+      pkcs8: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.pkcs8 = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBytes(1, value.pkcs8);
+  },
+);
 
 export type TransitFact =
   | ({ readonly type: 'keyCreated' } & KeyCreated)
@@ -190,7 +392,7 @@ export type TransitFact =
   | ({ readonly type: 'keyDeleted' } & KeyDeleted)
   | ({ readonly type: 'mountConfigured' } & MountSettings)
   | ({ readonly type: 'wrappingKeyGenerated' } & WrappingKeyGenerated);
-export const transitFacts: wire.Codec<TransitFact> = wire.createFactCodec({
+export const transitFacts: wire.Codec<TransitFact> = /* @__PURE__ */ wire.createFactCodec({
   keyCreated: [1, keyCreatedCodec],
   versionWritten: [2, versionWrittenCodec],
   keyConfigured: [3, keyConfiguredCodec],
@@ -224,25 +426,70 @@ export interface KeySettings {
   readonly backup: BackupRecord | undefined;
   readonly restore: BackupRecord | undefined;
 }
-export const keySettingsCodec: wire.MessageCodec<KeySettings> = wire.message({
-  keyType: wire.text(1),
-  isDerived: wire.bool(2),
-  isConvergent: wire.bool(3),
-  isExportable: wire.bool(4),
-  allowsBackup: wire.bool(5),
-  allowsDeletion: wire.bool(6),
-  minEncryptionVersion: wire.uint(7),
-  minDecryptionVersion: wire.uint(8),
-  minAvailableVersion: wire.uint(9),
-  latestVersion: wire.uint(10),
-  autoRotateSeconds: wire.uint(11),
-  isImported: wire.bool(12),
-  mayRotateImported: wire.bool(13),
-  isSoftDeleted: wire.bool(14),
-  hmacKeyBytes: wire.uint(15),
-  backup: wire.embed(16, backupRecordCodec),
-  restore: wire.embed(17, backupRecordCodec),
-});
+export const keySettingsCodec: wire.MessageCodec<KeySettings> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeySettings> = {
+      keyType: '',
+      isDerived: false,
+      isConvergent: false,
+      isExportable: false,
+      allowsBackup: false,
+      allowsDeletion: false,
+      minEncryptionVersion: 0,
+      minDecryptionVersion: 0,
+      minAvailableVersion: 0,
+      latestVersion: 0,
+      autoRotateSeconds: 0,
+      isImported: false,
+      mayRotateImported: false,
+      isSoftDeleted: false,
+      hmacKeyBytes: 0,
+      backup: undefined,
+      restore: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keyType = reader.readText(); break;
+        case 2: value.isDerived = reader.readBool(); break;
+        case 3: value.isConvergent = reader.readBool(); break;
+        case 4: value.isExportable = reader.readBool(); break;
+        case 5: value.allowsBackup = reader.readBool(); break;
+        case 6: value.allowsDeletion = reader.readBool(); break;
+        case 7: value.minEncryptionVersion = reader.readUint(); break;
+        case 8: value.minDecryptionVersion = reader.readUint(); break;
+        case 9: value.minAvailableVersion = reader.readUint(); break;
+        case 10: value.latestVersion = reader.readUint(); break;
+        case 11: value.autoRotateSeconds = reader.readUint(); break;
+        case 12: value.isImported = reader.readBool(); break;
+        case 13: value.mayRotateImported = reader.readBool(); break;
+        case 14: value.isSoftDeleted = reader.readBool(); break;
+        case 15: value.hmacKeyBytes = reader.readUint(); break;
+        case 16: value.backup = reader.readMessage(backupRecordCodec); break;
+        case 17: value.restore = reader.readMessage(backupRecordCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.keyType);
+    writer.writeBool(2, value.isDerived);
+    writer.writeBool(3, value.isConvergent);
+    writer.writeBool(4, value.isExportable);
+    writer.writeBool(5, value.allowsBackup);
+    writer.writeBool(6, value.allowsDeletion);
+    writer.writeUint(7, value.minEncryptionVersion);
+    writer.writeUint(8, value.minDecryptionVersion);
+    writer.writeUint(9, value.minAvailableVersion);
+    writer.writeUint(10, value.latestVersion);
+    writer.writeUint(11, value.autoRotateSeconds);
+    writer.writeBool(12, value.isImported);
+    writer.writeBool(13, value.mayRotateImported);
+    writer.writeBool(14, value.isSoftDeleted);
+    writer.writeUint(15, value.hmacKeyBytes);
+    writer.writeMessage(16, value.backup, backupRecordCodec);
+    writer.writeMessage(17, value.restore, backupRecordCodec);
+  },
+);
 
 /** State record of one version of a transit key. */
 export interface KeyVersion {
@@ -260,11 +507,34 @@ export interface KeyVersion {
   /** DER certificate chain, leaf first. */
   readonly certificateChain: readonly Uint8Array[];
 }
-export const keyVersionCodec: wire.MessageCodec<KeyVersion> = wire.message({
-  createdMs: wire.uint(1),
-  secret: wire.bytes(2),
-  publicKey: wire.bytes(3),
-  hmacKey: wire.bytes(4),
-  convergentVersion: wire.uint(5),
-  certificateChain: wire.repeatedBytes(6),
-});
+export const keyVersionCodec: wire.MessageCodec<KeyVersion> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeyVersion> = {
+      createdMs: 0,
+      secret: wire.noBytes,
+      publicKey: wire.noBytes,
+      hmacKey: wire.noBytes,
+      convergentVersion: 0,
+      certificateChain: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.createdMs = reader.readUint(); break;
+        case 2: value.secret = reader.readBytes(); break;
+        case 3: value.publicKey = reader.readBytes(); break;
+        case 4: value.hmacKey = reader.readBytes(); break;
+        case 5: value.convergentVersion = reader.readUint(); break;
+        case 6: reader.readRepeatedBytes(value.certificateChain); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.createdMs);
+    writer.writeBytes(2, value.secret);
+    writer.writeBytes(3, value.publicKey);
+    writer.writeBytes(4, value.hmacKey);
+    writer.writeUint(5, value.convergentVersion);
+    writer.writeRepeatedBytes(6, value.certificateChain);
+  },
+);

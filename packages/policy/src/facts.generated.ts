@@ -8,18 +8,48 @@ export interface PolicyWritten {
   /** Whether the values of identity templates may contain slashes. */
   readonly allowsSlashes: boolean;
 }
-export const policyWrittenCodec: wire.MessageCodec<PolicyWritten> = wire.message({
-  name: wire.text(1),
-  text: wire.text(2),
-  allowsSlashes: wire.bool(3),
-});
+export const policyWrittenCodec: wire.MessageCodec<PolicyWritten> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<PolicyWritten> = {
+      name: '',
+      text: '',
+      allowsSlashes: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.text = reader.readText(); break;
+        case 3: value.allowsSlashes = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.text);
+    writer.writeBool(3, value.allowsSlashes);
+  },
+);
 
 export interface PolicyDeleted {
   readonly name: string;
 }
-export const policyDeletedCodec: wire.MessageCodec<PolicyDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const policyDeletedCodec: wire.MessageCodec<PolicyDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<PolicyDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Stores a policy for generating passwords. */
 export interface PasswordPolicyWritten {
@@ -27,24 +57,52 @@ export interface PasswordPolicyWritten {
   /** Policy source in HCL or JSON. */
   readonly text: string;
 }
-export const passwordPolicyWrittenCodec: wire.MessageCodec<PasswordPolicyWritten> = wire.message({
-  name: wire.text(1),
-  text: wire.text(2),
-});
+export const passwordPolicyWrittenCodec: wire.MessageCodec<PasswordPolicyWritten> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<PasswordPolicyWritten> = {
+      name: '',
+      text: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.text = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.text);
+  },
+);
 
 export interface PasswordPolicyDeleted {
   readonly name: string;
 }
-export const passwordPolicyDeletedCodec: wire.MessageCodec<PasswordPolicyDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const passwordPolicyDeletedCodec: wire.MessageCodec<PasswordPolicyDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<PasswordPolicyDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export type PolicyFact =
   | ({ readonly type: 'policyWritten' } & PolicyWritten)
   | ({ readonly type: 'policyDeleted' } & PolicyDeleted)
   | ({ readonly type: 'passwordPolicyWritten' } & PasswordPolicyWritten)
   | ({ readonly type: 'passwordPolicyDeleted' } & PasswordPolicyDeleted);
-export const policyFacts: wire.Codec<PolicyFact> = wire.createFactCodec({
+export const policyFacts: wire.Codec<PolicyFact> = /* @__PURE__ */ wire.createFactCodec({
   policyWritten: [1, policyWrittenCodec],
   policyDeleted: [2, policyDeletedCodec],
   passwordPolicyWritten: [3, passwordPolicyWrittenCodec],

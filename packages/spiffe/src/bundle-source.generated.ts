@@ -18,17 +18,46 @@ export interface BundleSource {
   /** The reason why the last fetch failed. Empty if it succeeded. */
   readonly lastError: string;
 }
-export const bundleSourceCodec: wire.MessageCodec<BundleSource> = wire.message({
-  profile: wire.text(1),
-  endpointUrl: wire.text(2),
-  endpointCa: wire.text(3),
-  endpointSpiffeId: wire.text(4),
-  configuredBundle: wire.text(5),
-  bundle: wire.text(6),
-  fetchedMs: wire.uint(7),
-  refreshMs: wire.uint(8),
-  lastError: wire.text(9),
-});
+export const bundleSourceCodec: wire.MessageCodec<BundleSource> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<BundleSource> = {
+      profile: '',
+      endpointUrl: '',
+      endpointCa: '',
+      endpointSpiffeId: '',
+      configuredBundle: '',
+      bundle: '',
+      fetchedMs: 0,
+      refreshMs: 0,
+      lastError: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.profile = reader.readText(); break;
+        case 2: value.endpointUrl = reader.readText(); break;
+        case 3: value.endpointCa = reader.readText(); break;
+        case 4: value.endpointSpiffeId = reader.readText(); break;
+        case 5: value.configuredBundle = reader.readText(); break;
+        case 6: value.bundle = reader.readText(); break;
+        case 7: value.fetchedMs = reader.readUint(); break;
+        case 8: value.refreshMs = reader.readUint(); break;
+        case 9: value.lastError = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.profile);
+    writer.writeText(2, value.endpointUrl);
+    writer.writeText(3, value.endpointCa);
+    writer.writeText(4, value.endpointSpiffeId);
+    writer.writeText(5, value.configuredBundle);
+    writer.writeText(6, value.bundle);
+    writer.writeUint(7, value.fetchedMs);
+    writer.writeUint(8, value.refreshMs);
+    writer.writeText(9, value.lastError);
+  },
+);
 
 /** A fetch that failed, or that returned the stored bundle. It overrides the same fields of the `BundleSource`. */
 export interface BundleCheck {
@@ -38,9 +67,28 @@ export interface BundleCheck {
   readonly refreshMs: number;
   readonly lastError: string;
 }
-export const bundleCheckCodec: wire.MessageCodec<BundleCheck> = wire.message({
-  key: wire.text(1),
-  fetchedMs: wire.uint(2),
-  refreshMs: wire.uint(3),
-  lastError: wire.text(4),
-});
+export const bundleCheckCodec: wire.MessageCodec<BundleCheck> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<BundleCheck> = {
+      key: '',
+      fetchedMs: 0,
+      refreshMs: 0,
+      lastError: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.fetchedMs = reader.readUint(); break;
+        case 3: value.refreshMs = reader.readUint(); break;
+        case 4: value.lastError = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeUint(2, value.fetchedMs);
+    writer.writeUint(3, value.refreshMs);
+    writer.writeText(4, value.lastError);
+  },
+);

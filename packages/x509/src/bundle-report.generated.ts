@@ -14,11 +14,34 @@ export interface BundleReport {
   /** If true, the fact deletes the report. */
   readonly isForgotten: boolean;
 }
-export const bundleReportCodec: wire.MessageCodec<BundleReport> = wire.message({
-  callerId: wire.text(1),
-  name: wire.text(2),
-  callerName: wire.text(3),
-  sequence: wire.uint(4),
-  timeMs: wire.uint(5),
-  isForgotten: wire.bool(6),
-});
+export const bundleReportCodec: wire.MessageCodec<BundleReport> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<BundleReport> = {
+      callerId: '',
+      name: '',
+      callerName: '',
+      sequence: 0,
+      timeMs: 0,
+      isForgotten: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.callerId = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        case 3: value.callerName = reader.readText(); break;
+        case 4: value.sequence = reader.readUint(); break;
+        case 5: value.timeMs = reader.readUint(); break;
+        case 6: value.isForgotten = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.callerId);
+    writer.writeText(2, value.name);
+    writer.writeText(3, value.callerName);
+    writer.writeUint(4, value.sequence);
+    writer.writeUint(5, value.timeMs);
+    writer.writeBool(6, value.isForgotten);
+  },
+);

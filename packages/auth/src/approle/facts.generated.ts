@@ -7,9 +7,22 @@ import { type Link, linkCodec } from '@lockstep/contract/provenance.generated';
 export interface SaltGenerated {
   readonly salt: Uint8Array;
 }
-export const saltGeneratedCodec: wire.MessageCodec<SaltGenerated> = wire.message({
-  salt: wire.bytes(1),
-});
+export const saltGeneratedCodec: wire.MessageCodec<SaltGenerated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SaltGenerated> = {
+      salt: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.salt = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBytes(1, value.salt);
+  },
+);
 
 export interface AppRole {
   readonly name: string;
@@ -32,38 +45,103 @@ export interface AppRole {
   /** The key of the secret ID metadata that names the alias, or empty for the role ID. */
   readonly aliasFromMetadata: string;
 }
-export const appRoleCodec: wire.MessageCodec<AppRole> = wire.message({
-  name: wire.text(1),
-  uid: wire.text(2),
-  roleId: wire.text(3),
-  roleIdHash: wire.text(4),
-  needsSecretId: wire.bool(5),
-  secretIdBoundCidrs: wire.repeatedText(6),
-  secretIdNumUses: wire.uint(7),
-  secretIdTtlSeconds: wire.uint(8),
-  hasLocalSecretIds: wire.bool(9),
-  tokenSettings: wire.embed(10, storedTokenSettingsCodec),
-  legacyFieldNames: wire.repeatedText(11),
-  importedHmacKey: wire.text(12),
-  aliasFromMetadata: wire.text(13),
-});
+export const appRoleCodec: wire.MessageCodec<AppRole> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AppRole> = {
+      name: '',
+      uid: '',
+      roleId: '',
+      roleIdHash: '',
+      needsSecretId: false,
+      secretIdBoundCidrs: [],
+      secretIdNumUses: 0,
+      secretIdTtlSeconds: 0,
+      hasLocalSecretIds: false,
+      tokenSettings: undefined,
+      legacyFieldNames: [],
+      importedHmacKey: '',
+      aliasFromMetadata: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.uid = reader.readText(); break;
+        case 3: value.roleId = reader.readText(); break;
+        case 4: value.roleIdHash = reader.readText(); break;
+        case 5: value.needsSecretId = reader.readBool(); break;
+        case 6: reader.readRepeatedText(value.secretIdBoundCidrs); break;
+        case 7: value.secretIdNumUses = reader.readUint(); break;
+        case 8: value.secretIdTtlSeconds = reader.readUint(); break;
+        case 9: value.hasLocalSecretIds = reader.readBool(); break;
+        case 10: value.tokenSettings = reader.readMessage(storedTokenSettingsCodec); break;
+        case 11: reader.readRepeatedText(value.legacyFieldNames); break;
+        case 12: value.importedHmacKey = reader.readText(); break;
+        case 13: value.aliasFromMetadata = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.uid);
+    writer.writeText(3, value.roleId);
+    writer.writeText(4, value.roleIdHash);
+    writer.writeBool(5, value.needsSecretId);
+    writer.writeRepeatedText(6, value.secretIdBoundCidrs);
+    writer.writeUint(7, value.secretIdNumUses);
+    writer.writeUint(8, value.secretIdTtlSeconds);
+    writer.writeBool(9, value.hasLocalSecretIds);
+    writer.writeMessage(10, value.tokenSettings, storedTokenSettingsCodec);
+    writer.writeRepeatedText(11, value.legacyFieldNames);
+    writer.writeText(12, value.importedHmacKey);
+    writer.writeText(13, value.aliasFromMetadata);
+  },
+);
 
 /** Deletes a role. Its secret IDs become invalid immediately and are then deleted in batches. */
 export interface RoleDeleted {
   readonly name: string;
 }
-export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RoleDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export interface MetadataPair {
   readonly key: string;
   readonly value: string;
 }
-export const metadataPairCodec: wire.MessageCodec<MetadataPair> = wire.message({
-  key: wire.text(1),
-  value: wire.text(2),
-});
+export const metadataPairCodec: wire.MessageCodec<MetadataPair> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MetadataPair> = {
+      key: '',
+      value: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.value = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeText(2, value.value);
+  },
+);
 
 /** An issued secret ID. Only its hash is stored. */
 export interface IssuedSecretId {
@@ -86,29 +164,77 @@ export interface IssuedSecretId {
   /** The links of the token that issued or imported the secret ID. */
   readonly links: readonly Link[];
 }
-export const issuedSecretIdCodec: wire.MessageCodec<IssuedSecretId> = wire.message({
-  uid: wire.text(1),
-  hash: wire.text(2),
-  accessor: wire.text(3),
-  createdMs: wire.uint(4),
-  ttlSeconds: wire.uint(5),
-  expiresMs: wire.uint(6),
-  numUses: wire.uint(7),
-  boundCidrs: wire.repeatedText(8),
-  tokenBoundCidrs: wire.repeatedText(9),
-  metadata: wire.repeatedEmbed(10, metadataPairCodec),
-  links: wire.repeatedEmbed(11, linkCodec),
-});
+export const issuedSecretIdCodec: wire.MessageCodec<IssuedSecretId> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuedSecretId> = {
+      uid: '',
+      hash: '',
+      accessor: '',
+      createdMs: 0,
+      ttlSeconds: 0,
+      expiresMs: 0,
+      numUses: 0,
+      boundCidrs: [],
+      tokenBoundCidrs: [],
+      metadata: [],
+      links: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.uid = reader.readText(); break;
+        case 2: value.hash = reader.readText(); break;
+        case 3: value.accessor = reader.readText(); break;
+        case 4: value.createdMs = reader.readUint(); break;
+        case 5: value.ttlSeconds = reader.readUint(); break;
+        case 6: value.expiresMs = reader.readUint(); break;
+        case 7: value.numUses = reader.readUint(); break;
+        case 8: reader.readRepeatedText(value.boundCidrs); break;
+        case 9: reader.readRepeatedText(value.tokenBoundCidrs); break;
+        case 10: reader.readRepeatedMessage(value.metadata, metadataPairCodec); break;
+        case 11: reader.readRepeatedMessage(value.links, linkCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.uid);
+    writer.writeText(2, value.hash);
+    writer.writeText(3, value.accessor);
+    writer.writeUint(4, value.createdMs);
+    writer.writeUint(5, value.ttlSeconds);
+    writer.writeUint(6, value.expiresMs);
+    writer.writeUint(7, value.numUses);
+    writer.writeRepeatedText(8, value.boundCidrs);
+    writer.writeRepeatedText(9, value.tokenBoundCidrs);
+    writer.writeRepeatedMessage(10, value.metadata, metadataPairCodec);
+    writer.writeRepeatedMessage(11, value.links, linkCodec);
+  },
+);
 
 /** Consumes one use of a limited-use secret ID. The last use invalidates it. */
 export interface SecretIdUsed {
   readonly uid: string;
   readonly hash: string;
 }
-export const secretIdUsedCodec: wire.MessageCodec<SecretIdUsed> = wire.message({
-  uid: wire.text(1),
-  hash: wire.text(2),
-});
+export const secretIdUsedCodec: wire.MessageCodec<SecretIdUsed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SecretIdUsed> = {
+      uid: '',
+      hash: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.uid = reader.readText(); break;
+        case 2: value.hash = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.uid);
+    writer.writeText(2, value.hash);
+  },
+);
 
 /** Deletes destroyed, expired or orphaned secret IDs. `has_more` is set if a deleted role has more of them. */
 export interface SecretIdsDeleted {
@@ -116,19 +242,49 @@ export interface SecretIdsDeleted {
   readonly hashes: readonly string[];
   readonly hasMore: boolean;
 }
-export const secretIdsDeletedCodec: wire.MessageCodec<SecretIdsDeleted> = wire.message({
-  uid: wire.text(1),
-  hashes: wire.repeatedText(2),
-  hasMore: wire.bool(3),
-});
+export const secretIdsDeletedCodec: wire.MessageCodec<SecretIdsDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SecretIdsDeleted> = {
+      uid: '',
+      hashes: [],
+      hasMore: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.uid = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.hashes); break;
+        case 3: value.hasMore = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.uid);
+    writer.writeRepeatedText(2, value.hashes);
+    writer.writeBool(3, value.hasMore);
+  },
+);
 
 /** Imports a secret ID from the source Vault. If its accessor was imported before, only lowers its use limit. */
 export interface SecretIdImported {
   readonly secretId: IssuedSecretId | undefined;
 }
-export const secretIdImportedCodec: wire.MessageCodec<SecretIdImported> = wire.message({
-  secretId: wire.embed(1, issuedSecretIdCodec),
-});
+export const secretIdImportedCodec: wire.MessageCodec<SecretIdImported> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SecretIdImported> = {
+      secretId: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.secretId = reader.readMessage(issuedSecretIdCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.secretId, issuedSecretIdCodec);
+  },
+);
 
 /** Ends the logins of a secret ID that someone has destroyed. Since fact version 15. */
 export interface DestructionMarked {
@@ -136,10 +292,25 @@ export interface DestructionMarked {
   /** Time at which no token of the secret ID is left, or 0 to remove the mark. */
   readonly untilMs: number;
 }
-export const destructionMarkedCodec: wire.MessageCodec<DestructionMarked> = wire.message({
-  accessor: wire.text(1),
-  untilMs: wire.uint(2),
-});
+export const destructionMarkedCodec: wire.MessageCodec<DestructionMarked> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DestructionMarked> = {
+      accessor: '',
+      untilMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.accessor = reader.readText(); break;
+        case 2: value.untilMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.accessor);
+    writer.writeUint(2, value.untilMs);
+  },
+);
 
 export type AppRoleFact =
   | ({ readonly type: 'saltGenerated' } & SaltGenerated)
@@ -150,7 +321,7 @@ export type AppRoleFact =
   | ({ readonly type: 'secretIdsDeleted' } & SecretIdsDeleted)
   | ({ readonly type: 'secretIdImported' } & SecretIdImported)
   | ({ readonly type: 'destructionMarked' } & DestructionMarked);
-export const appRoleFacts: wire.Codec<AppRoleFact> = wire.createFactCodec({
+export const appRoleFacts: wire.Codec<AppRoleFact> = /* @__PURE__ */ wire.createFactCodec({
   saltGenerated: [1, saltGeneratedCodec],
   roleWritten: [2, appRoleCodec],
   roleDeleted: [3, roleDeletedCodec],
@@ -171,11 +342,34 @@ export interface AppRoleLogin {
   readonly roleIdHash: string;
   readonly secretIdAccessor: string;
 }
-export const appRoleLoginCodec: wire.MessageCodec<AppRoleLogin> = wire.message({
-  roleName: wire.text(1),
-  uid: wire.text(2),
-  tokenBoundCidrs: wire.repeatedText(3),
-  metadata: wire.repeatedEmbed(4, metadataPairCodec),
-  roleIdHash: wire.text(5),
-  secretIdAccessor: wire.text(6),
-});
+export const appRoleLoginCodec: wire.MessageCodec<AppRoleLogin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AppRoleLogin> = {
+      roleName: '',
+      uid: '',
+      tokenBoundCidrs: [],
+      metadata: [],
+      roleIdHash: '',
+      secretIdAccessor: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.roleName = reader.readText(); break;
+        case 2: value.uid = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.tokenBoundCidrs); break;
+        case 4: reader.readRepeatedMessage(value.metadata, metadataPairCodec); break;
+        case 5: value.roleIdHash = reader.readText(); break;
+        case 6: value.secretIdAccessor = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.roleName);
+    writer.writeText(2, value.uid);
+    writer.writeRepeatedText(3, value.tokenBoundCidrs);
+    writer.writeRepeatedMessage(4, value.metadata, metadataPairCodec);
+    writer.writeText(5, value.roleIdHash);
+    writer.writeText(6, value.secretIdAccessor);
+  },
+);

@@ -20,23 +20,65 @@ export interface AwsClientConfig {
   /** Stored only so that clients read back the value that they wrote. */
   readonly ec2Endpoint: string;
 }
-export const awsClientConfigCodec: wire.MessageCodec<AwsClientConfig> = wire.message({
-  accessKey: wire.text(1),
-  secretKey: wire.secretBytes(2),
-  stsEndpoint: wire.text(3),
-  stsRegion: wire.text(4),
-  usesClientRegion: wire.bool(5),
-  iamEndpoint: wire.text(6),
-  serverId: wire.text(7),
-  allowedHeaders: wire.repeatedText(8),
-  attemptsMax: wire.uint(9),
-  ec2Endpoint: wire.text(10),
-});
+export const awsClientConfigCodec: wire.MessageCodec<AwsClientConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AwsClientConfig> = {
+      accessKey: '',
+      secretKey: wire.createEmptySecret(),
+      stsEndpoint: '',
+      stsRegion: '',
+      usesClientRegion: false,
+      iamEndpoint: '',
+      serverId: '',
+      allowedHeaders: [],
+      attemptsMax: 0,
+      ec2Endpoint: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.accessKey = reader.readText(); break;
+        case 2: value.secretKey = reader.readSecret(); break;
+        case 3: value.stsEndpoint = reader.readText(); break;
+        case 4: value.stsRegion = reader.readText(); break;
+        case 5: value.usesClientRegion = reader.readBool(); break;
+        case 6: value.iamEndpoint = reader.readText(); break;
+        case 7: value.serverId = reader.readText(); break;
+        case 8: reader.readRepeatedText(value.allowedHeaders); break;
+        case 9: value.attemptsMax = reader.readUint(); break;
+        case 10: value.ec2Endpoint = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.accessKey);
+    writer.writeSecret(2, value.secretKey);
+    writer.writeText(3, value.stsEndpoint);
+    writer.writeText(4, value.stsRegion);
+    writer.writeBool(5, value.usesClientRegion);
+    writer.writeText(6, value.iamEndpoint);
+    writer.writeText(7, value.serverId);
+    writer.writeRepeatedText(8, value.allowedHeaders);
+    writer.writeUint(9, value.attemptsMax);
+    writer.writeText(10, value.ec2Endpoint);
+  },
+);
 
 export interface ClientConfigDeleted {
 }
-export const clientConfigDeletedCodec: wire.MessageCodec<ClientConfigDeleted> = wire.message({
-});
+export const clientConfigDeletedCodec: wire.MessageCodec<ClientConfigDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ClientConfigDeleted> = {
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        default: reader.skipField();
+      }
+    return value;
+  },
+  () => {
+  },
+);
 
 /** Selects the name and metadata of entity aliases. */
 export interface AwsIdentityConfig {
@@ -46,12 +88,31 @@ export interface AwsIdentityConfig {
   readonly ec2Alias: string;
   readonly ec2Metadata: readonly string[];
 }
-export const awsIdentityConfigCodec: wire.MessageCodec<AwsIdentityConfig> = wire.message({
-  iamAlias: wire.text(1),
-  iamMetadata: wire.repeatedText(2),
-  ec2Alias: wire.text(3),
-  ec2Metadata: wire.repeatedText(4),
-});
+export const awsIdentityConfigCodec: wire.MessageCodec<AwsIdentityConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AwsIdentityConfig> = {
+      iamAlias: '',
+      iamMetadata: [],
+      ec2Alias: '',
+      ec2Metadata: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.iamAlias = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.iamMetadata); break;
+        case 3: value.ec2Alias = reader.readText(); break;
+        case 4: reader.readRepeatedText(value.ec2Metadata); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.iamAlias);
+    writer.writeRepeatedText(2, value.iamMetadata);
+    writer.writeText(3, value.ec2Alias);
+    writer.writeRepeatedText(4, value.ec2Metadata);
+  },
+);
 
 /** The IAM role to assume for lookups in another AWS account. */
 export interface AwsAccountRole {
@@ -59,18 +120,48 @@ export interface AwsAccountRole {
   readonly roleArn: string;
   readonly externalId: string;
 }
-export const awsAccountRoleCodec: wire.MessageCodec<AwsAccountRole> = wire.message({
-  accountId: wire.text(1),
-  roleArn: wire.text(2),
-  externalId: wire.text(3),
-});
+export const awsAccountRoleCodec: wire.MessageCodec<AwsAccountRole> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AwsAccountRole> = {
+      accountId: '',
+      roleArn: '',
+      externalId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.accountId = reader.readText(); break;
+        case 2: value.roleArn = reader.readText(); break;
+        case 3: value.externalId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.accountId);
+    writer.writeText(2, value.roleArn);
+    writer.writeText(3, value.externalId);
+  },
+);
 
 export interface AccountRoleDeleted {
   readonly accountId: string;
 }
-export const accountRoleDeletedCodec: wire.MessageCodec<AccountRoleDeleted> = wire.message({
-  accountId: wire.text(1),
-});
+export const accountRoleDeletedCodec: wire.MessageCodec<AccountRoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AccountRoleDeleted> = {
+      accountId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.accountId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.accountId);
+  },
+);
 
 export interface AwsRole {
   readonly name: string;
@@ -84,22 +175,60 @@ export interface AwsRole {
   /** Fields that were last set through their deprecated API names. */
   readonly legacyFieldNames: readonly string[];
 }
-export const awsRoleCodec: wire.MessageCodec<AwsRole> = wire.message({
-  name: wire.text(1),
-  roleId: wire.text(2),
-  principalArns: wire.repeatedText(3),
-  principalIds: wire.repeatedText(4),
-  resolvesUniqueIds: wire.bool(5),
-  tokenSettings: wire.embed(6, storedTokenSettingsCodec),
-  legacyFieldNames: wire.repeatedText(7),
-});
+export const awsRoleCodec: wire.MessageCodec<AwsRole> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AwsRole> = {
+      name: '',
+      roleId: '',
+      principalArns: [],
+      principalIds: [],
+      resolvesUniqueIds: false,
+      tokenSettings: undefined,
+      legacyFieldNames: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.roleId = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.principalArns); break;
+        case 4: reader.readRepeatedText(value.principalIds); break;
+        case 5: value.resolvesUniqueIds = reader.readBool(); break;
+        case 6: value.tokenSettings = reader.readMessage(storedTokenSettingsCodec); break;
+        case 7: reader.readRepeatedText(value.legacyFieldNames); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.roleId);
+    writer.writeRepeatedText(3, value.principalArns);
+    writer.writeRepeatedText(4, value.principalIds);
+    writer.writeBool(5, value.resolvesUniqueIds);
+    writer.writeMessage(6, value.tokenSettings, storedTokenSettingsCodec);
+    writer.writeRepeatedText(7, value.legacyFieldNames);
+  },
+);
 
 export interface RoleDeleted {
   readonly name: string;
 }
-export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RoleDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export type AwsFact =
   | ({ readonly type: 'clientConfigWritten' } & AwsClientConfig)
@@ -109,7 +238,7 @@ export type AwsFact =
   | ({ readonly type: 'accountRoleDeleted' } & AccountRoleDeleted)
   | ({ readonly type: 'roleWritten' } & AwsRole)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted);
-export const awsFacts: wire.Codec<AwsFact> = wire.createFactCodec({
+export const awsFacts: wire.Codec<AwsFact> = /* @__PURE__ */ wire.createFactCodec({
   clientConfigWritten: [1, awsClientConfigCodec],
   clientConfigDeleted: [2, clientConfigDeletedCodec],
   identityConfigWritten: [3, awsIdentityConfigCodec],
@@ -128,9 +257,28 @@ export interface AwsLogin {
   /** The ARN with its path, if a wildcard admitted the caller. */
   readonly fullArn: string;
 }
-export const awsLoginCodec: wire.MessageCodec<AwsLogin> = wire.message({
-  roleName: wire.text(1),
-  arn: wire.text(2),
-  uniqueId: wire.text(3),
-  fullArn: wire.text(4),
-});
+export const awsLoginCodec: wire.MessageCodec<AwsLogin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AwsLogin> = {
+      roleName: '',
+      arn: '',
+      uniqueId: '',
+      fullArn: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.roleName = reader.readText(); break;
+        case 2: value.arn = reader.readText(); break;
+        case 3: value.uniqueId = reader.readText(); break;
+        case 4: value.fullArn = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.roleName);
+    writer.writeText(2, value.arn);
+    writer.writeText(3, value.uniqueId);
+    writer.writeText(4, value.fullArn);
+  },
+);

@@ -36,36 +36,102 @@ export interface TrustedCertificate {
   /** Maximum age of an OCSP response's `thisUpdate`, or 0 for no limit. */
   readonly ocspAgeSecondsMax: number;
 }
-export const trustedCertificateCodec: wire.MessageCodec<TrustedCertificate> = wire.message({
-  name: wire.text(1),
-  certificate: wire.text(2),
-  displayName: wire.text(3),
-  allowedNames: wire.repeatedText(4),
-  commonNames: wire.repeatedText(5),
-  dnsSans: wire.repeatedText(6),
-  emailSans: wire.repeatedText(7),
-  uriSans: wire.repeatedText(8),
-  organizationalUnits: wire.repeatedText(9),
-  tokenSettings: wire.embed(10, storedTokenSettingsCodec),
-  legacyFieldNames: wire.repeatedText(11),
-  requiredExtensions: wire.repeatedText(12),
-  metadataExtensions: wire.repeatedText(13),
-  ocspEnabled: wire.bool(14),
-  ocspCaCertificates: wire.text(15),
-  ocspServers: wire.repeatedText(16),
-  ocspFailOpen: wire.bool(17),
-  ocspQueryAllServers: wire.bool(18),
-  organizations: wire.repeatedText(19),
-  ocspRetriesMax: wire.optionalUint(20),
-  ocspAgeSecondsMax: wire.uint(21),
-});
+export const trustedCertificateCodec: wire.MessageCodec<TrustedCertificate> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TrustedCertificate> = {
+      name: '',
+      certificate: '',
+      displayName: '',
+      allowedNames: [],
+      commonNames: [],
+      dnsSans: [],
+      emailSans: [],
+      uriSans: [],
+      organizationalUnits: [],
+      tokenSettings: undefined,
+      legacyFieldNames: [],
+      requiredExtensions: [],
+      metadataExtensions: [],
+      ocspEnabled: false,
+      ocspCaCertificates: '',
+      ocspServers: [],
+      ocspFailOpen: false,
+      ocspQueryAllServers: false,
+      organizations: [],
+      ocspRetriesMax: undefined,
+      ocspAgeSecondsMax: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.certificate = reader.readText(); break;
+        case 3: value.displayName = reader.readText(); break;
+        case 4: reader.readRepeatedText(value.allowedNames); break;
+        case 5: reader.readRepeatedText(value.commonNames); break;
+        case 6: reader.readRepeatedText(value.dnsSans); break;
+        case 7: reader.readRepeatedText(value.emailSans); break;
+        case 8: reader.readRepeatedText(value.uriSans); break;
+        case 9: reader.readRepeatedText(value.organizationalUnits); break;
+        case 10: value.tokenSettings = reader.readMessage(storedTokenSettingsCodec); break;
+        case 11: reader.readRepeatedText(value.legacyFieldNames); break;
+        case 12: reader.readRepeatedText(value.requiredExtensions); break;
+        case 13: reader.readRepeatedText(value.metadataExtensions); break;
+        case 14: value.ocspEnabled = reader.readBool(); break;
+        case 15: value.ocspCaCertificates = reader.readText(); break;
+        case 16: reader.readRepeatedText(value.ocspServers); break;
+        case 17: value.ocspFailOpen = reader.readBool(); break;
+        case 18: value.ocspQueryAllServers = reader.readBool(); break;
+        case 19: reader.readRepeatedText(value.organizations); break;
+        case 20: value.ocspRetriesMax = reader.readUint(); break;
+        case 21: value.ocspAgeSecondsMax = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.certificate);
+    writer.writeText(3, value.displayName);
+    writer.writeRepeatedText(4, value.allowedNames);
+    writer.writeRepeatedText(5, value.commonNames);
+    writer.writeRepeatedText(6, value.dnsSans);
+    writer.writeRepeatedText(7, value.emailSans);
+    writer.writeRepeatedText(8, value.uriSans);
+    writer.writeRepeatedText(9, value.organizationalUnits);
+    writer.writeMessage(10, value.tokenSettings, storedTokenSettingsCodec);
+    writer.writeRepeatedText(11, value.legacyFieldNames);
+    writer.writeRepeatedText(12, value.requiredExtensions);
+    writer.writeRepeatedText(13, value.metadataExtensions);
+    writer.writeBool(14, value.ocspEnabled);
+    writer.writeText(15, value.ocspCaCertificates);
+    writer.writeRepeatedText(16, value.ocspServers);
+    writer.writeBool(17, value.ocspFailOpen);
+    writer.writeBool(18, value.ocspQueryAllServers);
+    writer.writeRepeatedText(19, value.organizations);
+    writer.writeOptionalUint(20, value.ocspRetriesMax);
+    writer.writeUint(21, value.ocspAgeSecondsMax);
+  },
+);
 
 export interface CertificateDeleted {
   readonly name: string;
 }
-export const certificateDeletedCodec: wire.MessageCodec<CertificateDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const certificateDeletedCodec: wire.MessageCodec<CertificateDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CertificateDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Configuration of a certificate auth mount. Used both in the log and in the state. */
 export interface CertConfig {
@@ -75,11 +141,28 @@ export interface CertConfig {
   /** Maximum number of cached OCSP responses, or 0 for Vault's default. */
   readonly ocspCacheSize: number;
 }
-export const certConfigCodec: wire.MessageCodec<CertConfig> = wire.message({
-  renewsWithoutCertificate: wire.bool(1),
-  hasAliasMetadata: wire.bool(2),
-  ocspCacheSize: wire.uint(3),
-});
+export const certConfigCodec: wire.MessageCodec<CertConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CertConfig> = {
+      renewsWithoutCertificate: false,
+      hasAliasMetadata: false,
+      ocspCacheSize: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.renewsWithoutCertificate = reader.readBool(); break;
+        case 2: value.hasAliasMetadata = reader.readBool(); break;
+        case 3: value.ocspCacheSize = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBool(1, value.renewsWithoutCertificate);
+    writer.writeBool(2, value.hasAliasMetadata);
+    writer.writeUint(3, value.ocspCacheSize);
+  },
+);
 
 /** A CRL that is checked at login. Used both in the log and in the state. */
 export interface StoredCrl {
@@ -92,30 +175,79 @@ export interface StoredCrl {
   /** Serial numbers in hex, if the CRL was imported from a Vault, which stores neither the DER nor the issuer. */
   readonly importedSerials: readonly string[];
 }
-export const storedCrlCodec: wire.MessageCodec<StoredCrl> = wire.message({
-  name: wire.text(1),
-  url: wire.text(2),
-  der: wire.bytes(3),
-  refreshMs: wire.uint(4),
-  importedSerials: wire.repeatedText(5),
-});
+export const storedCrlCodec: wire.MessageCodec<StoredCrl> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredCrl> = {
+      name: '',
+      url: '',
+      der: wire.noBytes,
+      refreshMs: 0,
+      importedSerials: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.url = reader.readText(); break;
+        case 3: value.der = reader.readBytes(); break;
+        case 4: value.refreshMs = reader.readUint(); break;
+        case 5: reader.readRepeatedText(value.importedSerials); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.url);
+    writer.writeBytes(3, value.der);
+    writer.writeUint(4, value.refreshMs);
+    writer.writeRepeatedText(5, value.importedSerials);
+  },
+);
 
 export interface CrlDeleted {
   readonly name: string;
 }
-export const crlDeletedCodec: wire.MessageCodec<CrlDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const crlDeletedCodec: wire.MessageCodec<CrlDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CrlDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Schedules the next fetch of a CRL that has not changed. */
 export interface CrlChecked {
   readonly name: string;
   readonly refreshMs: number;
 }
-export const crlCheckedCodec: wire.MessageCodec<CrlChecked> = wire.message({
-  name: wire.text(1),
-  refreshMs: wire.uint(2),
-});
+export const crlCheckedCodec: wire.MessageCodec<CrlChecked> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CrlChecked> = {
+      name: '',
+      refreshMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.refreshMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeUint(2, value.refreshMs);
+  },
+);
 
 export type CertFact =
   | ({ readonly type: 'certificateTrusted' } & TrustedCertificate)
@@ -124,7 +256,7 @@ export type CertFact =
   | ({ readonly type: 'crlStored' } & StoredCrl)
   | ({ readonly type: 'crlDeleted' } & CrlDeleted)
   | ({ readonly type: 'crlChecked' } & CrlChecked);
-export const certFacts: wire.Codec<CertFact> = wire.createFactCodec({
+export const certFacts: wire.Codec<CertFact> = /* @__PURE__ */ wire.createFactCodec({
   certificateTrusted: [1, trustedCertificateCodec],
   certificateDeleted: [2, certificateDeletedCodec],
   configWritten: [3, certConfigCodec],

@@ -16,13 +16,34 @@ export interface GithubConfig {
   /** The deprecated field names that the configuration was written with, such as `ttl`. */
   readonly legacyFieldNames: readonly string[];
 }
-export const githubConfigCodec: wire.MessageCodec<GithubConfig> = wire.message({
-  organization: wire.text(1),
-  organizationId: wire.uint(2),
-  baseUrl: wire.text(3),
-  tokenSettings: wire.embed(4, storedTokenSettingsCodec),
-  legacyFieldNames: wire.repeatedText(5),
-});
+export const githubConfigCodec: wire.MessageCodec<GithubConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<GithubConfig> = {
+      organization: '',
+      organizationId: 0,
+      baseUrl: '',
+      tokenSettings: undefined,
+      legacyFieldNames: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.organization = reader.readText(); break;
+        case 2: value.organizationId = reader.readUint(); break;
+        case 3: value.baseUrl = reader.readText(); break;
+        case 4: value.tokenSettings = reader.readMessage(storedTokenSettingsCodec); break;
+        case 5: reader.readRepeatedText(value.legacyFieldNames); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.organization);
+    writer.writeUint(2, value.organizationId);
+    writer.writeText(3, value.baseUrl);
+    writer.writeMessage(4, value.tokenSettings, storedTokenSettingsCodec);
+    writer.writeRepeatedText(5, value.legacyFieldNames);
+  },
+);
 
 /** The policies of a team or user. */
 export interface GithubMapping {
@@ -33,26 +54,58 @@ export interface GithubMapping {
   /** Comma-separated policy names, as they were written. */
   readonly value: string;
 }
-export const githubMappingCodec: wire.MessageCodec<GithubMapping> = wire.message({
-  map: wire.text(1),
-  key: wire.text(2),
-  value: wire.text(3),
-});
+export const githubMappingCodec: wire.MessageCodec<GithubMapping> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<GithubMapping> = {
+      map: '',
+      key: '',
+      value: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.map = reader.readText(); break;
+        case 2: value.key = reader.readText(); break;
+        case 3: value.value = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.map);
+    writer.writeText(2, value.key);
+    writer.writeText(3, value.value);
+  },
+);
 
 export interface MappingDeleted {
   readonly map: string;
   readonly key: string;
 }
-export const mappingDeletedCodec: wire.MessageCodec<MappingDeleted> = wire.message({
-  map: wire.text(1),
-  key: wire.text(2),
-});
+export const mappingDeletedCodec: wire.MessageCodec<MappingDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MappingDeleted> = {
+      map: '',
+      key: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.map = reader.readText(); break;
+        case 2: value.key = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.map);
+    writer.writeText(2, value.key);
+  },
+);
 
 export type GithubFact =
   | ({ readonly type: 'configWritten' } & GithubConfig)
   | ({ readonly type: 'mappingWritten' } & GithubMapping)
   | ({ readonly type: 'mappingDeleted' } & MappingDeleted);
-export const githubFacts: wire.Codec<GithubFact> = wire.createFactCodec({
+export const githubFacts: wire.Codec<GithubFact> = /* @__PURE__ */ wire.createFactCodec({
   configWritten: [1, githubConfigCodec],
   mappingWritten: [2, githubMappingCodec],
   mappingDeleted: [3, mappingDeletedCodec],
@@ -63,10 +116,25 @@ export interface Membership {
   /** The user's teams. Of many, only those that had a mapping. */
   readonly teams: readonly string[];
 }
-export const membershipCodec: wire.MessageCodec<Membership> = wire.message({
-  organizationId: wire.uint(1),
-  teams: wire.repeatedText(2),
-});
+export const membershipCodec: wire.MessageCodec<Membership> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Membership> = {
+      organizationId: 0,
+      teams: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.organizationId = reader.readUint(); break;
+        case 2: reader.readRepeatedText(value.teams); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.organizationId);
+    writer.writeRepeatedText(2, value.teams);
+  },
+);
 
 /** Login data stored with a token, for the checks at renewal. */
 export interface GithubLogin {
@@ -80,10 +148,31 @@ export interface GithubLogin {
   /** Absent for a login that 0.1.0-rc.3 or an earlier version accepted. */
   readonly membership: Membership | undefined;
 }
-export const githubLoginCodec: wire.MessageCodec<GithubLogin> = wire.message({
-  token: wire.secretBytes(1),
-  username: wire.text(2),
-  baseUrl: wire.text(3),
-  subject: wire.text(4),
-  membership: wire.embed(5, membershipCodec),
-});
+export const githubLoginCodec: wire.MessageCodec<GithubLogin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<GithubLogin> = {
+      token: wire.createEmptySecret(),
+      username: '',
+      baseUrl: '',
+      subject: '',
+      membership: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.token = reader.readSecret(); break;
+        case 2: value.username = reader.readText(); break;
+        case 3: value.baseUrl = reader.readText(); break;
+        case 4: value.subject = reader.readText(); break;
+        case 5: value.membership = reader.readMessage(membershipCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeSecret(1, value.token);
+    writer.writeText(2, value.username);
+    writer.writeText(3, value.baseUrl);
+    writer.writeText(4, value.subject);
+    writer.writeMessage(5, value.membership, membershipCodec);
+  },
+);

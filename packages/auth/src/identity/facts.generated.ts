@@ -8,10 +8,25 @@ export interface Pair {
   readonly key: string;
   readonly value: string;
 }
-export const pairCodec: wire.MessageCodec<Pair> = wire.message({
-  key: wire.text(1),
-  value: wire.text(2),
-});
+export const pairCodec: wire.MessageCodec<Pair> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Pair> = {
+      key: '',
+      value: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.value = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeText(2, value.value);
+  },
+);
 
 /** A client identity that is independent of the auth method. */
 export interface Entity {
@@ -31,25 +46,69 @@ export interface Entity {
   /** The entity's active access requests. Apply maintains the list, and ignores it in a fact. */
   readonly accessGrantIds: readonly string[];
 }
-export const entityCodec: wire.MessageCodec<Entity> = wire.message({
-  id: wire.text(1),
-  name: wire.text(2),
-  metadata: wire.repeatedEmbed(3, pairCodec),
-  policies: wire.repeatedText(4),
-  isDisabled: wire.bool(5),
-  createdMs: wire.uint(6),
-  updatedMs: wire.uint(7),
-  mergedIds: wire.repeatedText(8),
-  aliasIds: wire.repeatedText(9),
-  accessGrantIds: wire.repeatedText(60),
-});
+export const entityCodec: wire.MessageCodec<Entity> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Entity> = {
+      id: '',
+      name: '',
+      metadata: [],
+      policies: [],
+      isDisabled: false,
+      createdMs: 0,
+      updatedMs: 0,
+      mergedIds: [],
+      aliasIds: [],
+      accessGrantIds: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        case 3: reader.readRepeatedMessage(value.metadata, pairCodec); break;
+        case 4: reader.readRepeatedText(value.policies); break;
+        case 5: value.isDisabled = reader.readBool(); break;
+        case 6: value.createdMs = reader.readUint(); break;
+        case 7: value.updatedMs = reader.readUint(); break;
+        case 8: reader.readRepeatedText(value.mergedIds); break;
+        case 9: reader.readRepeatedText(value.aliasIds); break;
+        case 60: reader.readRepeatedText(value.accessGrantIds); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.name);
+    writer.writeRepeatedMessage(3, value.metadata, pairCodec);
+    writer.writeRepeatedText(4, value.policies);
+    writer.writeBool(5, value.isDisabled);
+    writer.writeUint(6, value.createdMs);
+    writer.writeUint(7, value.updatedMs);
+    writer.writeRepeatedText(8, value.mergedIds);
+    writer.writeRepeatedText(9, value.aliasIds);
+    writer.writeRepeatedText(60, value.accessGrantIds);
+  },
+);
 
 export interface Removed {
   readonly id: string;
 }
-export const removedCodec: wire.MessageCodec<Removed> = wire.message({
-  id: wire.text(1),
-});
+export const removedCodec: wire.MessageCodec<Removed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Removed> = {
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+  },
+);
 
 /** The name of an entity or group on one auth mount. Used both in the log and in the state. */
 export interface Alias {
@@ -65,17 +124,46 @@ export interface Alias {
   readonly updatedMs: number;
   readonly isGroupAlias: boolean;
 }
-export const aliasCodec: wire.MessageCodec<Alias> = wire.message({
-  id: wire.text(1),
-  name: wire.text(2),
-  mountAccessor: wire.text(3),
-  ownerId: wire.text(4),
-  metadata: wire.repeatedEmbed(5, pairCodec),
-  customMetadata: wire.repeatedEmbed(6, pairCodec),
-  createdMs: wire.uint(7),
-  updatedMs: wire.uint(8),
-  isGroupAlias: wire.bool(9),
-});
+export const aliasCodec: wire.MessageCodec<Alias> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Alias> = {
+      id: '',
+      name: '',
+      mountAccessor: '',
+      ownerId: '',
+      metadata: [],
+      customMetadata: [],
+      createdMs: 0,
+      updatedMs: 0,
+      isGroupAlias: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        case 3: value.mountAccessor = reader.readText(); break;
+        case 4: value.ownerId = reader.readText(); break;
+        case 5: reader.readRepeatedMessage(value.metadata, pairCodec); break;
+        case 6: reader.readRepeatedMessage(value.customMetadata, pairCodec); break;
+        case 7: value.createdMs = reader.readUint(); break;
+        case 8: value.updatedMs = reader.readUint(); break;
+        case 9: value.isGroupAlias = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.name);
+    writer.writeText(3, value.mountAccessor);
+    writer.writeText(4, value.ownerId);
+    writer.writeRepeatedMessage(5, value.metadata, pairCodec);
+    writer.writeRepeatedMessage(6, value.customMetadata, pairCodec);
+    writer.writeUint(7, value.createdMs);
+    writer.writeUint(8, value.updatedMs);
+    writer.writeBool(9, value.isGroupAlias);
+  },
+);
 
 /** A group. Each membership is stored with the member, so that a request can find its groups without a range scan. */
 export interface Group {
@@ -94,18 +182,49 @@ export interface Group {
   /** Counter that is incremented when the group's alias changes, which invalidates all earlier entity memberships. */
   readonly memberEpoch: number;
 }
-export const groupCodec: wire.MessageCodec<Group> = wire.message({
-  id: wire.text(1),
-  name: wire.text(2),
-  isExternal: wire.bool(3),
-  metadata: wire.repeatedEmbed(4, pairCodec),
-  policies: wire.repeatedText(5),
-  createdMs: wire.uint(6),
-  updatedMs: wire.uint(7),
-  revision: wire.uint(8),
-  aliasId: wire.text(9),
-  memberEpoch: wire.uint(10),
-});
+export const groupCodec: wire.MessageCodec<Group> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Group> = {
+      id: '',
+      name: '',
+      isExternal: false,
+      metadata: [],
+      policies: [],
+      createdMs: 0,
+      updatedMs: 0,
+      revision: 0,
+      aliasId: '',
+      memberEpoch: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        case 3: value.isExternal = reader.readBool(); break;
+        case 4: reader.readRepeatedMessage(value.metadata, pairCodec); break;
+        case 5: reader.readRepeatedText(value.policies); break;
+        case 6: value.createdMs = reader.readUint(); break;
+        case 7: value.updatedMs = reader.readUint(); break;
+        case 8: value.revision = reader.readUint(); break;
+        case 9: value.aliasId = reader.readText(); break;
+        case 10: value.memberEpoch = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.name);
+    writer.writeBool(3, value.isExternal);
+    writer.writeRepeatedMessage(4, value.metadata, pairCodec);
+    writer.writeRepeatedText(5, value.policies);
+    writer.writeUint(6, value.createdMs);
+    writer.writeUint(7, value.updatedMs);
+    writer.writeUint(8, value.revision);
+    writer.writeText(9, value.aliasId);
+    writer.writeUint(10, value.memberEpoch);
+  },
+);
 
 /** Adds and removes group members, which can be entities or other groups. */
 export interface MembersChanged {
@@ -113,11 +232,28 @@ export interface MembersChanged {
   readonly added: readonly string[];
   readonly removed: readonly string[];
 }
-export const membersChangedCodec: wire.MessageCodec<MembersChanged> = wire.message({
-  groupId: wire.text(1),
-  added: wire.repeatedText(2),
-  removed: wire.repeatedText(3),
-});
+export const membersChangedCodec: wire.MessageCodec<MembersChanged> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MembersChanged> = {
+      groupId: '',
+      added: [],
+      removed: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.groupId = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.added); break;
+        case 3: reader.readRepeatedText(value.removed); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.groupId);
+    writer.writeRepeatedText(2, value.added);
+    writer.writeRepeatedText(3, value.removed);
+  },
+);
 
 /** Updates an alias's metadata at login. With concurrent logins, the last one wins. */
 export interface AliasMetadataUpdated {
@@ -125,11 +261,28 @@ export interface AliasMetadataUpdated {
   readonly metadata: readonly Pair[];
   readonly updatedMs: number;
 }
-export const aliasMetadataUpdatedCodec: wire.MessageCodec<AliasMetadataUpdated> = wire.message({
-  id: wire.text(1),
-  metadata: wire.repeatedEmbed(2, pairCodec),
-  updatedMs: wire.uint(3),
-});
+export const aliasMetadataUpdatedCodec: wire.MessageCodec<AliasMetadataUpdated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AliasMetadataUpdated> = {
+      id: '',
+      metadata: [],
+      updatedMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: reader.readRepeatedMessage(value.metadata, pairCodec); break;
+        case 3: value.updatedMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeRepeatedMessage(2, value.metadata, pairCodec);
+    writer.writeUint(3, value.updatedMs);
+  },
+);
 
 export interface OidcKeyVersion {
   /** The `kid` in token headers. */
@@ -141,12 +294,31 @@ export interface OidcKeyVersion {
   /** Time until which a retired key version can verify tokens. 0 for the current and next versions. */
   readonly expiresMs: number;
 }
-export const oidcKeyVersionCodec: wire.MessageCodec<OidcKeyVersion> = wire.message({
-  id: wire.text(1),
-  jwk: wire.text(2),
-  pkcs8: wire.bytes(3),
-  expiresMs: wire.uint(4),
-});
+export const oidcKeyVersionCodec: wire.MessageCodec<OidcKeyVersion> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcKeyVersion> = {
+      id: '',
+      jwk: '',
+      pkcs8: wire.noBytes,
+      expiresMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.jwk = reader.readText(); break;
+        case 3: value.pkcs8 = reader.readBytes(); break;
+        case 4: value.expiresMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.jwk);
+    writer.writeBytes(3, value.pkcs8);
+    writer.writeUint(4, value.expiresMs);
+  },
+);
 
 /** A signing key for OIDC identity tokens. Used both in the log and in the state. */
 export interface OidcKey {
@@ -163,22 +335,60 @@ export interface OidcKey {
    */
   readonly versions: readonly OidcKeyVersion[];
 }
-export const oidcKeyCodec: wire.MessageCodec<OidcKey> = wire.message({
-  name: wire.text(1),
-  algorithm: wire.text(2),
-  allowedClientIds: wire.repeatedText(3),
-  rotationSeconds: wire.uint(4),
-  verificationSeconds: wire.uint(5),
-  nextRotationMs: wire.uint(6),
-  versions: wire.repeatedEmbed(7, oidcKeyVersionCodec),
-});
+export const oidcKeyCodec: wire.MessageCodec<OidcKey> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcKey> = {
+      name: '',
+      algorithm: '',
+      allowedClientIds: [],
+      rotationSeconds: 0,
+      verificationSeconds: 0,
+      nextRotationMs: 0,
+      versions: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.algorithm = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.allowedClientIds); break;
+        case 4: value.rotationSeconds = reader.readUint(); break;
+        case 5: value.verificationSeconds = reader.readUint(); break;
+        case 6: value.nextRotationMs = reader.readUint(); break;
+        case 7: reader.readRepeatedMessage(value.versions, oidcKeyVersionCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.algorithm);
+    writer.writeRepeatedText(3, value.allowedClientIds);
+    writer.writeUint(4, value.rotationSeconds);
+    writer.writeUint(5, value.verificationSeconds);
+    writer.writeUint(6, value.nextRotationMs);
+    writer.writeRepeatedMessage(7, value.versions, oidcKeyVersionCodec);
+  },
+);
 
 export interface OidcKeyDeleted {
   readonly name: string;
 }
-export const oidcKeyDeletedCodec: wire.MessageCodec<OidcKeyDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const oidcKeyDeletedCodec: wire.MessageCodec<OidcKeyDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcKeyDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** A role for issuing OIDC identity tokens. Used both in the log and in the state. */
 export interface OidcRole {
@@ -189,20 +399,54 @@ export interface OidcRole {
   readonly template: string;
   readonly ttlSeconds: number;
 }
-export const oidcRoleCodec: wire.MessageCodec<OidcRole> = wire.message({
-  name: wire.text(1),
-  key: wire.text(2),
-  clientId: wire.text(3),
-  template: wire.text(4),
-  ttlSeconds: wire.uint(5),
-});
+export const oidcRoleCodec: wire.MessageCodec<OidcRole> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcRole> = {
+      name: '',
+      key: '',
+      clientId: '',
+      template: '',
+      ttlSeconds: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.key = reader.readText(); break;
+        case 3: value.clientId = reader.readText(); break;
+        case 4: value.template = reader.readText(); break;
+        case 5: value.ttlSeconds = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.key);
+    writer.writeText(3, value.clientId);
+    writer.writeText(4, value.template);
+    writer.writeUint(5, value.ttlSeconds);
+  },
+);
 
 export interface OidcRoleDeleted {
   readonly name: string;
 }
-export const oidcRoleDeletedCodec: wire.MessageCodec<OidcRoleDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const oidcRoleDeletedCodec: wire.MessageCodec<OidcRoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcRoleDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Settings shared by all OIDC identity tokens. Used both in the log and in the state. */
 export interface OidcConfig {
@@ -211,10 +455,25 @@ export interface OidcConfig {
   /** The cluster's address at the time that the default issuer was first used. */
   readonly defaultIssuer: string;
 }
-export const oidcConfigCodec: wire.MessageCodec<OidcConfig> = wire.message({
-  issuer: wire.text(1),
-  defaultIssuer: wire.text(2),
-});
+export const oidcConfigCodec: wire.MessageCodec<OidcConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcConfig> = {
+      issuer: '',
+      defaultIssuer: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.issuer = reader.readText(); break;
+        case 2: value.defaultIssuer = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.issuer);
+    writer.writeText(2, value.defaultIssuer);
+  },
+);
 
 /** A TOTP method for login MFA. Its parameters apply to secrets that are generated afterwards. */
 export interface MfaMethod {
@@ -233,18 +492,49 @@ export interface MfaMethod {
   /** Number of consecutive wrong codes that starts a lockout. */
   readonly attemptsMax: number;
 }
-export const mfaMethodCodec: wire.MessageCodec<MfaMethod> = wire.message({
-  id: wire.text(1),
-  name: wire.text(2),
-  issuer: wire.text(3),
-  algorithm: wire.text(4),
-  digits: wire.uint(5),
-  periodSeconds: wire.uint(6),
-  skew: wire.uint(7),
-  keyBytes: wire.uint(8),
-  qrPixels: wire.uint(9),
-  attemptsMax: wire.uint(10),
-});
+export const mfaMethodCodec: wire.MessageCodec<MfaMethod> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MfaMethod> = {
+      id: '',
+      name: '',
+      issuer: '',
+      algorithm: '',
+      digits: 0,
+      periodSeconds: 0,
+      skew: 0,
+      keyBytes: 0,
+      qrPixels: 0,
+      attemptsMax: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        case 3: value.issuer = reader.readText(); break;
+        case 4: value.algorithm = reader.readText(); break;
+        case 5: value.digits = reader.readUint(); break;
+        case 6: value.periodSeconds = reader.readUint(); break;
+        case 7: value.skew = reader.readUint(); break;
+        case 8: value.keyBytes = reader.readUint(); break;
+        case 9: value.qrPixels = reader.readUint(); break;
+        case 10: value.attemptsMax = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.name);
+    writer.writeText(3, value.issuer);
+    writer.writeText(4, value.algorithm);
+    writer.writeUint(5, value.digits);
+    writer.writeUint(6, value.periodSeconds);
+    writer.writeUint(7, value.skew);
+    writer.writeUint(8, value.keyBytes);
+    writer.writeUint(9, value.qrPixels);
+    writer.writeUint(10, value.attemptsMax);
+  },
+);
 
 /** Requires one of the methods for each login that matches any of the other lists. */
 export interface MfaEnforcement {
@@ -257,15 +547,40 @@ export interface MfaEnforcement {
   readonly groupIds: readonly string[];
   readonly entityIds: readonly string[];
 }
-export const mfaEnforcementCodec: wire.MessageCodec<MfaEnforcement> = wire.message({
-  id: wire.text(1),
-  name: wire.text(2),
-  methodIds: wire.repeatedText(3),
-  mountAccessors: wire.repeatedText(4),
-  mountTypes: wire.repeatedText(5),
-  groupIds: wire.repeatedText(6),
-  entityIds: wire.repeatedText(7),
-});
+export const mfaEnforcementCodec: wire.MessageCodec<MfaEnforcement> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MfaEnforcement> = {
+      id: '',
+      name: '',
+      methodIds: [],
+      mountAccessors: [],
+      mountTypes: [],
+      groupIds: [],
+      entityIds: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.methodIds); break;
+        case 4: reader.readRepeatedText(value.mountAccessors); break;
+        case 5: reader.readRepeatedText(value.mountTypes); break;
+        case 6: reader.readRepeatedText(value.groupIds); break;
+        case 7: reader.readRepeatedText(value.entityIds); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.name);
+    writer.writeRepeatedText(3, value.methodIds);
+    writer.writeRepeatedText(4, value.mountAccessors);
+    writer.writeRepeatedText(5, value.mountTypes);
+    writer.writeRepeatedText(6, value.groupIds);
+    writer.writeRepeatedText(7, value.entityIds);
+  },
+);
 
 /** An entity's TOTP secret for one method, with the record of its use. */
 export interface MfaSecret {
@@ -283,28 +598,76 @@ export interface MfaSecret {
   readonly failureCount: number;
   readonly lockedUntilMs: number;
 }
-export const mfaSecretCodec: wire.MessageCodec<MfaSecret> = wire.message({
-  entityId: wire.text(1),
-  methodId: wire.text(2),
-  key: wire.secretBytes(3),
-  algorithm: wire.text(4),
-  digits: wire.uint(5),
-  periodSeconds: wire.uint(6),
-  skew: wire.uint(7),
-  createdMs: wire.uint(8),
-  usedCounters: wire.repeatedUint(9),
-  failureCount: wire.uint(10),
-  lockedUntilMs: wire.uint(11),
-});
+export const mfaSecretCodec: wire.MessageCodec<MfaSecret> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MfaSecret> = {
+      entityId: '',
+      methodId: '',
+      key: wire.createEmptySecret(),
+      algorithm: '',
+      digits: 0,
+      periodSeconds: 0,
+      skew: 0,
+      createdMs: 0,
+      usedCounters: [],
+      failureCount: 0,
+      lockedUntilMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.entityId = reader.readText(); break;
+        case 2: value.methodId = reader.readText(); break;
+        case 3: value.key = reader.readSecret(); break;
+        case 4: value.algorithm = reader.readText(); break;
+        case 5: value.digits = reader.readUint(); break;
+        case 6: value.periodSeconds = reader.readUint(); break;
+        case 7: value.skew = reader.readUint(); break;
+        case 8: value.createdMs = reader.readUint(); break;
+        case 9: reader.readRepeatedUint(value.usedCounters); break;
+        case 10: value.failureCount = reader.readUint(); break;
+        case 11: value.lockedUntilMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.entityId);
+    writer.writeText(2, value.methodId);
+    writer.writeSecret(3, value.key);
+    writer.writeText(4, value.algorithm);
+    writer.writeUint(5, value.digits);
+    writer.writeUint(6, value.periodSeconds);
+    writer.writeUint(7, value.skew);
+    writer.writeUint(8, value.createdMs);
+    writer.writeRepeatedUint(9, value.usedCounters);
+    writer.writeUint(10, value.failureCount);
+    writer.writeUint(11, value.lockedUntilMs);
+  },
+);
 
 export interface MfaSecretRemoved {
   readonly entityId: string;
   readonly methodId: string;
 }
-export const mfaSecretRemovedCodec: wire.MessageCodec<MfaSecretRemoved> = wire.message({
-  entityId: wire.text(1),
-  methodId: wire.text(2),
-});
+export const mfaSecretRemovedCodec: wire.MessageCodec<MfaSecretRemoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MfaSecretRemoved> = {
+      entityId: '',
+      methodId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.entityId = reader.readText(); break;
+        case 2: value.methodId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.entityId);
+    writer.writeText(2, value.methodId);
+  },
+);
 
 /** Marks the code of one time step as used, and ends the count of wrong codes. */
 export interface MfaCodeUsed {
@@ -312,11 +675,28 @@ export interface MfaCodeUsed {
   readonly methodId: string;
   readonly counter: number;
 }
-export const mfaCodeUsedCodec: wire.MessageCodec<MfaCodeUsed> = wire.message({
-  entityId: wire.text(1),
-  methodId: wire.text(2),
-  counter: wire.uint(3),
-});
+export const mfaCodeUsedCodec: wire.MessageCodec<MfaCodeUsed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MfaCodeUsed> = {
+      entityId: '',
+      methodId: '',
+      counter: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.entityId = reader.readText(); break;
+        case 2: value.methodId = reader.readText(); break;
+        case 3: value.counter = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.entityId);
+    writer.writeText(2, value.methodId);
+    writer.writeUint(3, value.counter);
+  },
+);
 
 export interface MfaCodeRejected {
   readonly entityId: string;
@@ -324,22 +704,56 @@ export interface MfaCodeRejected {
   readonly failureCount: number;
   readonly lockedUntilMs: number;
 }
-export const mfaCodeRejectedCodec: wire.MessageCodec<MfaCodeRejected> = wire.message({
-  entityId: wire.text(1),
-  methodId: wire.text(2),
-  failureCount: wire.uint(3),
-  lockedUntilMs: wire.uint(4),
-});
+export const mfaCodeRejectedCodec: wire.MessageCodec<MfaCodeRejected> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MfaCodeRejected> = {
+      entityId: '',
+      methodId: '',
+      failureCount: 0,
+      lockedUntilMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.entityId = reader.readText(); break;
+        case 2: value.methodId = reader.readText(); break;
+        case 3: value.failureCount = reader.readUint(); break;
+        case 4: value.lockedUntilMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.entityId);
+    writer.writeText(2, value.methodId);
+    writer.writeUint(3, value.failureCount);
+    writer.writeUint(4, value.lockedUntilMs);
+  },
+);
 
 /** A key of an auth mount, and its version when a login read it. */
 export interface KeyRead {
   readonly key: string;
   readonly version: number;
 }
-export const keyReadCodec: wire.MessageCodec<KeyRead> = wire.message({
-  key: wire.text(1),
-  version: wire.uint(2),
-});
+export const keyReadCodec: wire.MessageCodec<KeyRead> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeyRead> = {
+      key: '',
+      version: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.version = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeUint(2, value.version);
+  },
+);
 
 /** The changes that a pending login makes when it is complete. */
 export interface DeferredChanges {
@@ -358,15 +772,40 @@ export interface DeferredChanges {
    */
   readonly needsMethodFacts: boolean;
 }
-export const deferredChangesCodec: wire.MessageCodec<DeferredChanges> = wire.message({
-  aliasName: wire.text(1),
-  aliasMetadata: wire.repeatedEmbed(2, pairCodec),
-  groups: wire.repeatedText(3),
-  membershipsVersion: wire.uint(4),
-  methodFacts: wire.repeatedBytes(5),
-  methodReads: wire.repeatedEmbed(6, keyReadCodec),
-  needsMethodFacts: wire.bool(7),
-});
+export const deferredChangesCodec: wire.MessageCodec<DeferredChanges> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DeferredChanges> = {
+      aliasName: '',
+      aliasMetadata: [],
+      groups: [],
+      membershipsVersion: 0,
+      methodFacts: [],
+      methodReads: [],
+      needsMethodFacts: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.aliasName = reader.readText(); break;
+        case 2: reader.readRepeatedMessage(value.aliasMetadata, pairCodec); break;
+        case 3: reader.readRepeatedText(value.groups); break;
+        case 4: value.membershipsVersion = reader.readUint(); break;
+        case 5: reader.readRepeatedBytes(value.methodFacts); break;
+        case 6: reader.readRepeatedMessage(value.methodReads, keyReadCodec); break;
+        case 7: value.needsMethodFacts = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.aliasName);
+    writer.writeRepeatedMessage(2, value.aliasMetadata, pairCodec);
+    writer.writeRepeatedText(3, value.groups);
+    writer.writeUint(4, value.membershipsVersion);
+    writer.writeRepeatedBytes(5, value.methodFacts);
+    writer.writeRepeatedMessage(6, value.methodReads, keyReadCodec);
+    writer.writeBool(7, value.needsMethodFacts);
+  },
+);
 
 /**
  * A login that its auth method has accepted and that awaits `sys/mfa/validate`. Used both in the log and in the state.
@@ -393,22 +832,61 @@ export interface PendingLogin {
   /** The login's role, or its user if the auth method has no roles. */
   readonly role: string;
 }
-export const pendingLoginCodec: wire.MessageCodec<PendingLogin> = wire.message({
-  id: wire.text(1),
-  entityId: wire.text(2),
-  mountId: wire.text(3),
-  path: wire.text(4),
-  address: wire.text(5),
-  expiresMs: wire.uint(6),
-  displayName: wire.text(7),
-  metadata: wire.repeatedEmbed(8, pairCodec),
-  tokenSettings: wire.embed(9, storedTokenSettingsCodec),
-  payload: wire.bytes(10),
-  isCompleted: wire.bool(11),
-  deferred: wire.embed(12, deferredChangesCodec),
-  links: wire.repeatedEmbed(13, linkCodec),
-  role: wire.text(14),
-});
+export const pendingLoginCodec: wire.MessageCodec<PendingLogin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<PendingLogin> = {
+      id: '',
+      entityId: '',
+      mountId: '',
+      path: '',
+      address: '',
+      expiresMs: 0,
+      displayName: '',
+      metadata: [],
+      tokenSettings: undefined,
+      payload: wire.noBytes,
+      isCompleted: false,
+      deferred: undefined,
+      links: [],
+      role: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.entityId = reader.readText(); break;
+        case 3: value.mountId = reader.readText(); break;
+        case 4: value.path = reader.readText(); break;
+        case 5: value.address = reader.readText(); break;
+        case 6: value.expiresMs = reader.readUint(); break;
+        case 7: value.displayName = reader.readText(); break;
+        case 8: reader.readRepeatedMessage(value.metadata, pairCodec); break;
+        case 9: value.tokenSettings = reader.readMessage(storedTokenSettingsCodec); break;
+        case 10: value.payload = reader.readBytes(); break;
+        case 11: value.isCompleted = reader.readBool(); break;
+        case 12: value.deferred = reader.readMessage(deferredChangesCodec); break;
+        case 13: reader.readRepeatedMessage(value.links, linkCodec); break;
+        case 14: value.role = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.entityId);
+    writer.writeText(3, value.mountId);
+    writer.writeText(4, value.path);
+    writer.writeText(5, value.address);
+    writer.writeUint(6, value.expiresMs);
+    writer.writeText(7, value.displayName);
+    writer.writeRepeatedMessage(8, value.metadata, pairCodec);
+    writer.writeMessage(9, value.tokenSettings, storedTokenSettingsCodec);
+    writer.writeBytes(10, value.payload);
+    writer.writeBool(11, value.isCompleted);
+    writer.writeMessage(12, value.deferred, deferredChangesCodec);
+    writer.writeRepeatedMessage(13, value.links, linkCodec);
+    writer.writeText(14, value.role);
+  },
+);
 
 /** A machine that was invited to a host group. Used both in the log and in the state. */
 export interface StoredHost {
@@ -440,22 +918,61 @@ export interface StoredHost {
   /** Like `next_report_ms`, for the enrollments of that machine. */
   readonly nextEnrollmentMs: number;
 }
-export const storedHostCodec: wire.MessageCodec<StoredHost> = wire.message({
-  name: wire.text(1),
-  group: wire.text(2),
-  entityId: wire.text(3),
-  mount: wire.text(4),
-  mountAccessor: wire.text(5),
-  roleUid: wire.text(6),
-  secretIdAccessor: wire.text(7),
-  links: wire.repeatedEmbed(8, linkCodec),
-  expiresMs: wire.uint(9),
-  contactMs: wire.uint(10),
-  nextReportMs: wire.uint(11),
-  aliasName: wire.text(12),
-  machineId: wire.text(13),
-  nextEnrollmentMs: wire.uint(14),
-});
+export const storedHostCodec: wire.MessageCodec<StoredHost> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredHost> = {
+      name: '',
+      group: '',
+      entityId: '',
+      mount: '',
+      mountAccessor: '',
+      roleUid: '',
+      secretIdAccessor: '',
+      links: [],
+      expiresMs: 0,
+      contactMs: 0,
+      nextReportMs: 0,
+      aliasName: '',
+      machineId: '',
+      nextEnrollmentMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.group = reader.readText(); break;
+        case 3: value.entityId = reader.readText(); break;
+        case 4: value.mount = reader.readText(); break;
+        case 5: value.mountAccessor = reader.readText(); break;
+        case 6: value.roleUid = reader.readText(); break;
+        case 7: value.secretIdAccessor = reader.readText(); break;
+        case 8: reader.readRepeatedMessage(value.links, linkCodec); break;
+        case 9: value.expiresMs = reader.readUint(); break;
+        case 10: value.contactMs = reader.readUint(); break;
+        case 11: value.nextReportMs = reader.readUint(); break;
+        case 12: value.aliasName = reader.readText(); break;
+        case 13: value.machineId = reader.readText(); break;
+        case 14: value.nextEnrollmentMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.group);
+    writer.writeText(3, value.entityId);
+    writer.writeText(4, value.mount);
+    writer.writeText(5, value.mountAccessor);
+    writer.writeText(6, value.roleUid);
+    writer.writeText(7, value.secretIdAccessor);
+    writer.writeRepeatedMessage(8, value.links, linkCodec);
+    writer.writeUint(9, value.expiresMs);
+    writer.writeUint(10, value.contactMs);
+    writer.writeUint(11, value.nextReportMs);
+    writer.writeText(12, value.aliasName);
+    writer.writeText(13, value.machineId);
+    writer.writeUint(14, value.nextEnrollmentMs);
+  },
+);
 
 /** Records a host's contact. The first one completes its enrollment. */
 export interface HostReported {
@@ -465,19 +982,51 @@ export interface HostReported {
   /** The `HostReport` in JSON, or empty if it has not changed. */
   readonly reportJson: string;
 }
-export const hostReportedCodec: wire.MessageCodec<HostReported> = wire.message({
-  name: wire.text(1),
-  contactMs: wire.uint(2),
-  nextReportMs: wire.uint(3),
-  reportJson: wire.text(4),
-});
+export const hostReportedCodec: wire.MessageCodec<HostReported> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<HostReported> = {
+      name: '',
+      contactMs: 0,
+      nextReportMs: 0,
+      reportJson: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.contactMs = reader.readUint(); break;
+        case 3: value.nextReportMs = reader.readUint(); break;
+        case 4: value.reportJson = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeUint(2, value.contactMs);
+    writer.writeUint(3, value.nextReportMs);
+    writer.writeText(4, value.reportJson);
+  },
+);
 
 export interface HostRemoved {
   readonly name: string;
 }
-export const hostRemovedCodec: wire.MessageCodec<HostRemoved> = wire.message({
-  name: wire.text(1),
-});
+export const hostRemovedCodec: wire.MessageCodec<HostRemoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<HostRemoved> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** An OpenID Provider. Used both in the log and in the state, like the next three messages. */
 export interface OidcProvider {
@@ -488,12 +1037,31 @@ export interface OidcProvider {
   readonly allowedClientIds: readonly string[];
   readonly scopes: readonly string[];
 }
-export const oidcProviderCodec: wire.MessageCodec<OidcProvider> = wire.message({
-  name: wire.text(1),
-  issuerOrigin: wire.text(2),
-  allowedClientIds: wire.repeatedText(3),
-  scopes: wire.repeatedText(4),
-});
+export const oidcProviderCodec: wire.MessageCodec<OidcProvider> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcProvider> = {
+      name: '',
+      issuerOrigin: '',
+      allowedClientIds: [],
+      scopes: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.issuerOrigin = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.allowedClientIds); break;
+        case 4: reader.readRepeatedText(value.scopes); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.issuerOrigin);
+    writer.writeRepeatedText(3, value.allowedClientIds);
+    writer.writeRepeatedText(4, value.scopes);
+  },
+);
 
 /** An application that logs users in through a provider. */
 export interface OidcClient {
@@ -515,20 +1083,55 @@ export interface OidcClient {
   /** Whether the client may not use the authorization code flow, which is the only one. */
   readonly isDisabled: boolean;
 }
-export const oidcClientCodec: wire.MessageCodec<OidcClient> = wire.message({
-  name: wire.text(1),
-  uid: wire.text(2),
-  clientId: wire.text(3),
-  clientSecret: wire.secretBytes(4),
-  isPublic: wire.bool(5),
-  key: wire.text(6),
-  redirectUris: wire.repeatedText(7),
-  assignments: wire.repeatedText(8),
-  idTokenTtlSeconds: wire.uint(9),
-  accessTokenTtlSeconds: wire.uint(10),
-  refreshTokenTtlSeconds: wire.uint(11),
-  isDisabled: wire.bool(12),
-});
+export const oidcClientCodec: wire.MessageCodec<OidcClient> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcClient> = {
+      name: '',
+      uid: '',
+      clientId: '',
+      clientSecret: wire.createEmptySecret(),
+      isPublic: false,
+      key: '',
+      redirectUris: [],
+      assignments: [],
+      idTokenTtlSeconds: 0,
+      accessTokenTtlSeconds: 0,
+      refreshTokenTtlSeconds: 0,
+      isDisabled: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.uid = reader.readText(); break;
+        case 3: value.clientId = reader.readText(); break;
+        case 4: value.clientSecret = reader.readSecret(); break;
+        case 5: value.isPublic = reader.readBool(); break;
+        case 6: value.key = reader.readText(); break;
+        case 7: reader.readRepeatedText(value.redirectUris); break;
+        case 8: reader.readRepeatedText(value.assignments); break;
+        case 9: value.idTokenTtlSeconds = reader.readUint(); break;
+        case 10: value.accessTokenTtlSeconds = reader.readUint(); break;
+        case 11: value.refreshTokenTtlSeconds = reader.readUint(); break;
+        case 12: value.isDisabled = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.uid);
+    writer.writeText(3, value.clientId);
+    writer.writeSecret(4, value.clientSecret);
+    writer.writeBool(5, value.isPublic);
+    writer.writeText(6, value.key);
+    writer.writeRepeatedText(7, value.redirectUris);
+    writer.writeRepeatedText(8, value.assignments);
+    writer.writeUint(9, value.idTokenTtlSeconds);
+    writer.writeUint(10, value.accessTokenTtlSeconds);
+    writer.writeUint(11, value.refreshTokenTtlSeconds);
+    writer.writeBool(12, value.isDisabled);
+  },
+);
 
 export interface OidcScope {
   readonly name: string;
@@ -536,11 +1139,28 @@ export interface OidcScope {
   readonly template: string;
   readonly description: string;
 }
-export const oidcScopeCodec: wire.MessageCodec<OidcScope> = wire.message({
-  name: wire.text(1),
-  template: wire.text(2),
-  description: wire.text(3),
-});
+export const oidcScopeCodec: wire.MessageCodec<OidcScope> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcScope> = {
+      name: '',
+      template: '',
+      description: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.template = reader.readText(); break;
+        case 3: value.description = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.template);
+    writer.writeText(3, value.description);
+  },
+);
 
 /** The entities and groups that may log in to a client. */
 export interface OidcAssignment {
@@ -551,23 +1171,59 @@ export interface OidcAssignment {
   readonly namedEntityIds: readonly string[];
   readonly namedGroupIds: readonly string[];
 }
-export const oidcAssignmentCodec: wire.MessageCodec<OidcAssignment> = wire.message({
-  name: wire.text(1),
-  entityIds: wire.repeatedText(2),
-  groupIds: wire.repeatedText(3),
-  namedEntityIds: wire.repeatedText(4),
-  namedGroupIds: wire.repeatedText(5),
-});
+export const oidcAssignmentCodec: wire.MessageCodec<OidcAssignment> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcAssignment> = {
+      name: '',
+      entityIds: [],
+      groupIds: [],
+      namedEntityIds: [],
+      namedGroupIds: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.entityIds); break;
+        case 3: reader.readRepeatedText(value.groupIds); break;
+        case 4: reader.readRepeatedText(value.namedEntityIds); break;
+        case 5: reader.readRepeatedText(value.namedGroupIds); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeRepeatedText(2, value.entityIds);
+    writer.writeRepeatedText(3, value.groupIds);
+    writer.writeRepeatedText(4, value.namedEntityIds);
+    writer.writeRepeatedText(5, value.namedGroupIds);
+  },
+);
 
 export interface OidcResourceDeleted {
   /** `provider`, `client`, `scope` or `assignment`. */
   readonly kind: string;
   readonly name: string;
 }
-export const oidcResourceDeletedCodec: wire.MessageCodec<OidcResourceDeleted> = wire.message({
-  kind: wire.text(1),
-  name: wire.text(2),
-});
+export const oidcResourceDeletedCodec: wire.MessageCodec<OidcResourceDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcResourceDeleted> = {
+      kind: '',
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.kind = reader.readText(); break;
+        case 2: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.kind);
+    writer.writeText(2, value.name);
+  },
+);
 
 /**
  * One authorization of a client by an entity: its code, and then its current tokens.
@@ -614,43 +1270,119 @@ export interface OidcGrant {
   /** The encoded `Origin` of the token that authorized the client, if any. Since fact version 15. */
   readonly origin: Uint8Array;
 }
-export const oidcGrantCodec: wire.MessageCodec<OidcGrant> = wire.message({
-  id: wire.text(1),
-  provider: wire.text(2),
-  clientName: wire.text(3),
-  clientUid: wire.text(4),
-  entityId: wire.text(5),
-  scopes: wire.repeatedText(6),
-  links: wire.repeatedEmbed(7, linkCodec),
-  loginAccessor: wire.text(8),
-  authTimeSeconds: wire.uint(9),
-  expiresMs: wire.uint(10),
-  codeHash: wire.text(11),
-  redirectUri: wire.text(12),
-  nonce: wire.text(13),
-  verifierHash: wire.text(14),
-  accessTokenHash: wire.text(15),
-  accessScopes: wire.repeatedText(16),
-  accessExpiresMs: wire.uint(17),
-  refreshTokenHash: wire.text(18),
-  familyHash: wire.text(19),
-  refreshExpiresMs: wire.uint(20),
-  idTokenExpiresMs: wire.uint(21),
-  satisfiedMfa: wire.repeatedText(22),
-  issuedMs: wire.uint(80),
-  salt: wire.text(81),
-  origin: wire.bytes(82),
-});
+export const oidcGrantCodec: wire.MessageCodec<OidcGrant> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcGrant> = {
+      id: '',
+      provider: '',
+      clientName: '',
+      clientUid: '',
+      entityId: '',
+      scopes: [],
+      links: [],
+      loginAccessor: '',
+      authTimeSeconds: 0,
+      expiresMs: 0,
+      codeHash: '',
+      redirectUri: '',
+      nonce: '',
+      verifierHash: '',
+      accessTokenHash: '',
+      accessScopes: [],
+      accessExpiresMs: 0,
+      refreshTokenHash: '',
+      familyHash: '',
+      refreshExpiresMs: 0,
+      idTokenExpiresMs: 0,
+      satisfiedMfa: [],
+      issuedMs: 0,
+      salt: '',
+      origin: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.provider = reader.readText(); break;
+        case 3: value.clientName = reader.readText(); break;
+        case 4: value.clientUid = reader.readText(); break;
+        case 5: value.entityId = reader.readText(); break;
+        case 6: reader.readRepeatedText(value.scopes); break;
+        case 7: reader.readRepeatedMessage(value.links, linkCodec); break;
+        case 8: value.loginAccessor = reader.readText(); break;
+        case 9: value.authTimeSeconds = reader.readUint(); break;
+        case 10: value.expiresMs = reader.readUint(); break;
+        case 11: value.codeHash = reader.readText(); break;
+        case 12: value.redirectUri = reader.readText(); break;
+        case 13: value.nonce = reader.readText(); break;
+        case 14: value.verifierHash = reader.readText(); break;
+        case 15: value.accessTokenHash = reader.readText(); break;
+        case 16: reader.readRepeatedText(value.accessScopes); break;
+        case 17: value.accessExpiresMs = reader.readUint(); break;
+        case 18: value.refreshTokenHash = reader.readText(); break;
+        case 19: value.familyHash = reader.readText(); break;
+        case 20: value.refreshExpiresMs = reader.readUint(); break;
+        case 21: value.idTokenExpiresMs = reader.readUint(); break;
+        case 22: reader.readRepeatedText(value.satisfiedMfa); break;
+        case 80: value.issuedMs = reader.readUint(); break;
+        case 81: value.salt = reader.readText(); break;
+        case 82: value.origin = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.provider);
+    writer.writeText(3, value.clientName);
+    writer.writeText(4, value.clientUid);
+    writer.writeText(5, value.entityId);
+    writer.writeRepeatedText(6, value.scopes);
+    writer.writeRepeatedMessage(7, value.links, linkCodec);
+    writer.writeText(8, value.loginAccessor);
+    writer.writeUint(9, value.authTimeSeconds);
+    writer.writeUint(10, value.expiresMs);
+    writer.writeText(11, value.codeHash);
+    writer.writeText(12, value.redirectUri);
+    writer.writeText(13, value.nonce);
+    writer.writeText(14, value.verifierHash);
+    writer.writeText(15, value.accessTokenHash);
+    writer.writeRepeatedText(16, value.accessScopes);
+    writer.writeUint(17, value.accessExpiresMs);
+    writer.writeText(18, value.refreshTokenHash);
+    writer.writeText(19, value.familyHash);
+    writer.writeUint(20, value.refreshExpiresMs);
+    writer.writeUint(21, value.idTokenExpiresMs);
+    writer.writeRepeatedText(22, value.satisfiedMfa);
+    writer.writeUint(80, value.issuedMs);
+    writer.writeText(81, value.salt);
+    writer.writeBytes(82, value.origin);
+  },
+);
 
 /** Sets the `sub` claim of an entity to its ID in a source Vault. */
 export interface OidcSubjectImported {
   readonly entityId: string;
   readonly subject: string;
 }
-export const oidcSubjectImportedCodec: wire.MessageCodec<OidcSubjectImported> = wire.message({
-  entityId: wire.text(1),
-  subject: wire.text(2),
-});
+export const oidcSubjectImportedCodec: wire.MessageCodec<OidcSubjectImported> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcSubjectImported> = {
+      entityId: '',
+      subject: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.entityId = reader.readText(); break;
+        case 2: value.subject = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.entityId);
+    writer.writeText(2, value.subject);
+  },
+);
 
 /** Adds one member to groups and removes it from others. Apply rewrites the member's `Memberships` once. */
 export interface GroupsChanged {
@@ -658,21 +1390,53 @@ export interface GroupsChanged {
   readonly added: readonly string[];
   readonly removed: readonly string[];
 }
-export const groupsChangedCodec: wire.MessageCodec<GroupsChanged> = wire.message({
-  memberId: wire.text(1),
-  added: wire.repeatedText(2),
-  removed: wire.repeatedText(3),
-});
+export const groupsChangedCodec: wire.MessageCodec<GroupsChanged> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<GroupsChanged> = {
+      memberId: '',
+      added: [],
+      removed: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.memberId = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.added); break;
+        case 3: reader.readRepeatedText(value.removed); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.memberId);
+    writer.writeRepeatedText(2, value.added);
+    writer.writeRepeatedText(3, value.removed);
+  },
+);
 
 export interface AccessRuleEntry {
   readonly groupId: string;
   /** Random. A group that is removed from the list and added again gets another one. */
   readonly id: string;
 }
-export const accessRuleEntryCodec: wire.MessageCodec<AccessRuleEntry> = wire.message({
-  groupId: wire.text(1),
-  id: wire.text(2),
-});
+export const accessRuleEntryCodec: wire.MessageCodec<AccessRuleEntry> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AccessRuleEntry> = {
+      groupId: '',
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.groupId = reader.readText(); break;
+        case 2: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.groupId);
+    writer.writeText(2, value.id);
+  },
+);
 
 /** Who may become a temporary member of an internal group. */
 export interface AccessRule {
@@ -684,14 +1448,37 @@ export interface AccessRule {
   readonly loginMount: string;
   readonly maxTtlSeconds: number;
 }
-export const accessRuleCodec: wire.MessageCodec<AccessRule> = wire.message({
-  groupId: wire.text(1),
-  requesters: wire.repeatedEmbed(2, accessRuleEntryCodec),
-  approvers: wire.repeatedEmbed(3, accessRuleEntryCodec),
-  emergency: wire.repeatedEmbed(4, accessRuleEntryCodec),
-  loginMount: wire.text(5),
-  maxTtlSeconds: wire.uint(6),
-});
+export const accessRuleCodec: wire.MessageCodec<AccessRule> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AccessRule> = {
+      groupId: '',
+      requesters: [],
+      approvers: [],
+      emergency: [],
+      loginMount: '',
+      maxTtlSeconds: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.groupId = reader.readText(); break;
+        case 2: reader.readRepeatedMessage(value.requesters, accessRuleEntryCodec); break;
+        case 3: reader.readRepeatedMessage(value.approvers, accessRuleEntryCodec); break;
+        case 4: reader.readRepeatedMessage(value.emergency, accessRuleEntryCodec); break;
+        case 5: value.loginMount = reader.readText(); break;
+        case 6: value.maxTtlSeconds = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.groupId);
+    writer.writeRepeatedMessage(2, value.requesters, accessRuleEntryCodec);
+    writer.writeRepeatedMessage(3, value.approvers, accessRuleEntryCodec);
+    writer.writeRepeatedMessage(4, value.emergency, accessRuleEntryCodec);
+    writer.writeText(5, value.loginMount);
+    writer.writeUint(6, value.maxTtlSeconds);
+  },
+);
 
 /** A request for temporary membership. Its times are log times, or 0 until the event. */
 export interface AccessRequest {
@@ -720,27 +1507,76 @@ export interface AccessRequest {
   readonly reviewerName: string;
   readonly isDenied: boolean;
 }
-export const accessRequestCodec: wire.MessageCodec<AccessRequest> = wire.message({
-  id: wire.text(1),
-  groupId: wire.text(2),
-  groupName: wire.text(3),
-  entityId: wire.text(4),
-  requesterName: wire.text(5),
-  reason: wire.text(6),
-  ttlSeconds: wire.uint(7),
-  isEmergency: wire.bool(8),
-  entryIds: wire.repeatedText(9),
-  mergedCount: wire.uint(10),
-  links: wire.repeatedEmbed(11, linkCodec),
-  createdMs: wire.uint(12),
-  startedMs: wire.uint(13),
-  expiresMs: wire.uint(14),
-  endedMs: wire.uint(15),
-  endReason: wire.text(16),
-  reviewerId: wire.text(17),
-  reviewerName: wire.text(18),
-  isDenied: wire.bool(19),
-});
+export const accessRequestCodec: wire.MessageCodec<AccessRequest> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AccessRequest> = {
+      id: '',
+      groupId: '',
+      groupName: '',
+      entityId: '',
+      requesterName: '',
+      reason: '',
+      ttlSeconds: 0,
+      isEmergency: false,
+      entryIds: [],
+      mergedCount: 0,
+      links: [],
+      createdMs: 0,
+      startedMs: 0,
+      expiresMs: 0,
+      endedMs: 0,
+      endReason: '',
+      reviewerId: '',
+      reviewerName: '',
+      isDenied: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.groupId = reader.readText(); break;
+        case 3: value.groupName = reader.readText(); break;
+        case 4: value.entityId = reader.readText(); break;
+        case 5: value.requesterName = reader.readText(); break;
+        case 6: value.reason = reader.readText(); break;
+        case 7: value.ttlSeconds = reader.readUint(); break;
+        case 8: value.isEmergency = reader.readBool(); break;
+        case 9: reader.readRepeatedText(value.entryIds); break;
+        case 10: value.mergedCount = reader.readUint(); break;
+        case 11: reader.readRepeatedMessage(value.links, linkCodec); break;
+        case 12: value.createdMs = reader.readUint(); break;
+        case 13: value.startedMs = reader.readUint(); break;
+        case 14: value.expiresMs = reader.readUint(); break;
+        case 15: value.endedMs = reader.readUint(); break;
+        case 16: value.endReason = reader.readText(); break;
+        case 17: value.reviewerId = reader.readText(); break;
+        case 18: value.reviewerName = reader.readText(); break;
+        case 19: value.isDenied = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.groupId);
+    writer.writeText(3, value.groupName);
+    writer.writeText(4, value.entityId);
+    writer.writeText(5, value.requesterName);
+    writer.writeText(6, value.reason);
+    writer.writeUint(7, value.ttlSeconds);
+    writer.writeBool(8, value.isEmergency);
+    writer.writeRepeatedText(9, value.entryIds);
+    writer.writeUint(10, value.mergedCount);
+    writer.writeRepeatedMessage(11, value.links, linkCodec);
+    writer.writeUint(12, value.createdMs);
+    writer.writeUint(13, value.startedMs);
+    writer.writeUint(14, value.expiresMs);
+    writer.writeUint(15, value.endedMs);
+    writer.writeText(16, value.endReason);
+    writer.writeText(17, value.reviewerId);
+    writer.writeText(18, value.reviewerName);
+    writer.writeBool(19, value.isDenied);
+  },
+);
 
 /** An invitation to create a user of `auth/userpass`. Used both in the log and in the state. */
 export interface UserInvitation {
@@ -760,22 +1596,60 @@ export interface UserInvitation {
    */
   readonly userVersion: number;
 }
-export const userInvitationCodec: wire.MessageCodec<UserInvitation> = wire.message({
-  name: wire.text(1),
-  secretHash: wire.bytes(2),
-  expiresMs: wire.uint(3),
-  authorTokenId: wire.text(4),
-  groups: wire.repeatedText(5),
-  policies: wire.repeatedText(6),
-  userVersion: wire.uint(7),
-});
+export const userInvitationCodec: wire.MessageCodec<UserInvitation> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UserInvitation> = {
+      name: '',
+      secretHash: wire.noBytes,
+      expiresMs: 0,
+      authorTokenId: '',
+      groups: [],
+      policies: [],
+      userVersion: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.secretHash = reader.readBytes(); break;
+        case 3: value.expiresMs = reader.readUint(); break;
+        case 4: value.authorTokenId = reader.readText(); break;
+        case 5: reader.readRepeatedText(value.groups); break;
+        case 6: reader.readRepeatedText(value.policies); break;
+        case 7: value.userVersion = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeBytes(2, value.secretHash);
+    writer.writeUint(3, value.expiresMs);
+    writer.writeText(4, value.authorTokenId);
+    writer.writeRepeatedText(5, value.groups);
+    writer.writeRepeatedText(6, value.policies);
+    writer.writeUint(7, value.userVersion);
+  },
+);
 
 export interface UserInvitationRemoved {
   readonly name: string;
 }
-export const userInvitationRemovedCodec: wire.MessageCodec<UserInvitationRemoved> = wire.message({
-  name: wire.text(1),
-});
+export const userInvitationRemovedCodec: wire.MessageCodec<UserInvitationRemoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UserInvitationRemoved> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Says which machines may enroll themselves in a host group. Used both in the log and in the state. */
 export interface EnrollmentRule {
@@ -787,20 +1661,54 @@ export interface EnrollmentRule {
   /** The silence after which a host that has enrolled itself is removed, or 0. */
   readonly removeAfterSeconds: number;
 }
-export const enrollmentRuleCodec: wire.MessageCodec<EnrollmentRule> = wire.message({
-  group: wire.text(1),
-  loginMount: wire.text(2),
-  role: wire.text(3),
-  hostsMax: wire.uint(4),
-  removeAfterSeconds: wire.uint(5),
-});
+export const enrollmentRuleCodec: wire.MessageCodec<EnrollmentRule> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<EnrollmentRule> = {
+      group: '',
+      loginMount: '',
+      role: '',
+      hostsMax: 0,
+      removeAfterSeconds: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.group = reader.readText(); break;
+        case 2: value.loginMount = reader.readText(); break;
+        case 3: value.role = reader.readText(); break;
+        case 4: value.hostsMax = reader.readUint(); break;
+        case 5: value.removeAfterSeconds = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.group);
+    writer.writeText(2, value.loginMount);
+    writer.writeText(3, value.role);
+    writer.writeUint(4, value.hostsMax);
+    writer.writeUint(5, value.removeAfterSeconds);
+  },
+);
 
 export interface EnrollmentRuleRemoved {
   readonly group: string;
 }
-export const enrollmentRuleRemovedCodec: wire.MessageCodec<EnrollmentRuleRemoved> = wire.message({
-  group: wire.text(1),
-});
+export const enrollmentRuleRemovedCodec: wire.MessageCodec<EnrollmentRuleRemoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<EnrollmentRuleRemoved> = {
+      group: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.group = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.group);
+  },
+);
 
 /** The next search for the silent hosts of a group. Used both in the log and in the state. */
 export interface SilenceCheck {
@@ -811,22 +1719,56 @@ export interface SilenceCheck {
   /** Whether any host of the namespace was in contact at the preceding check. */
   readonly hasContact: boolean;
 }
-export const silenceCheckCodec: wire.MessageCodec<SilenceCheck> = wire.message({
-  group: wire.text(1),
-  dueMs: wire.uint(2),
-  streak: wire.uint(3),
-  hasContact: wire.bool(4),
-});
+export const silenceCheckCodec: wire.MessageCodec<SilenceCheck> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SilenceCheck> = {
+      group: '',
+      dueMs: 0,
+      streak: 0,
+      hasContact: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.group = reader.readText(); break;
+        case 2: value.dueMs = reader.readUint(); break;
+        case 3: value.streak = reader.readUint(); break;
+        case 4: value.hasContact = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.group);
+    writer.writeUint(2, value.dueMs);
+    writer.writeUint(3, value.streak);
+    writer.writeBool(4, value.hasContact);
+  },
+);
 
 /** Keeps the name of a removed host from enrolling itself. */
 export interface HostBarred {
   readonly name: string;
   readonly group: string;
 }
-export const hostBarredCodec: wire.MessageCodec<HostBarred> = wire.message({
-  name: wire.text(1),
-  group: wire.text(2),
-});
+export const hostBarredCodec: wire.MessageCodec<HostBarred> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<HostBarred> = {
+      name: '',
+      group: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.group = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.group);
+  },
+);
 
 export type IdentityFact =
   | ({ readonly type: 'entityStored' } & Entity)
@@ -877,7 +1819,7 @@ export type IdentityFact =
   | ({ readonly type: 'silenceCheckScheduled' } & SilenceCheck)
   | ({ readonly type: 'hostBarred' } & HostBarred)
   | ({ readonly type: 'hostAllowed' } & HostRemoved);
-export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
+export const identityFacts: wire.Codec<IdentityFact> = /* @__PURE__ */ wire.createFactCodec({
   entityStored: [1, entityCodec],
   entityRemoved: [2, removedCodec],
   aliasStored: [3, aliasCodec],
@@ -931,48 +1873,128 @@ export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
 export interface AccessRequestIds {
   readonly ids: readonly string[];
 }
-export const accessRequestIdsCodec: wire.MessageCodec<AccessRequestIds> = wire.message({
-  ids: wire.repeatedText(1),
-});
+export const accessRequestIdsCodec: wire.MessageCodec<AccessRequestIds> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AccessRequestIds> = {
+      ids: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.ids); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.ids);
+  },
+);
 
 /** State record of the groups that a member belongs to directly. */
 export interface Memberships {
   readonly groupIds: readonly string[];
 }
-export const membershipsCodec: wire.MessageCodec<Memberships> = wire.message({
-  groupIds: wire.repeatedText(1),
-});
+export const membershipsCodec: wire.MessageCodec<Memberships> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Memberships> = {
+      groupIds: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.groupIds); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.groupIds);
+  },
+);
 
 /** State record of all MFA methods and enforcements. Every login reads it. */
 export interface MfaConfig {
   readonly methods: readonly MfaMethod[];
   readonly enforcements: readonly MfaEnforcement[];
 }
-export const mfaConfigCodec: wire.MessageCodec<MfaConfig> = wire.message({
-  methods: wire.repeatedEmbed(1, mfaMethodCodec),
-  enforcements: wire.repeatedEmbed(2, mfaEnforcementCodec),
-});
+export const mfaConfigCodec: wire.MessageCodec<MfaConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MfaConfig> = {
+      methods: [],
+      enforcements: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.methods, mfaMethodCodec); break;
+        case 2: reader.readRepeatedMessage(value.enforcements, mfaEnforcementCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.methods, mfaMethodCodec);
+    writer.writeRepeatedMessage(2, value.enforcements, mfaEnforcementCodec);
+  },
+);
 
 /** State record of an entity's TOTP secrets. */
 export interface MfaSecrets {
   readonly secrets: readonly MfaSecret[];
 }
-export const mfaSecretsCodec: wire.MessageCodec<MfaSecrets> = wire.message({
-  secrets: wire.repeatedEmbed(1, mfaSecretCodec),
-});
+export const mfaSecretsCodec: wire.MessageCodec<MfaSecrets> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MfaSecrets> = {
+      secrets: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.secrets, mfaSecretCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.secrets, mfaSecretCodec);
+  },
+);
 
 /** State record of an entity's pending logins, oldest first. */
 export interface PendingLoginIds {
   readonly ids: readonly string[];
 }
-export const pendingLoginIdsCodec: wire.MessageCodec<PendingLoginIds> = wire.message({
-  ids: wire.repeatedText(1),
-});
+export const pendingLoginIdsCodec: wire.MessageCodec<PendingLoginIds> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<PendingLoginIds> = {
+      ids: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.ids); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.ids);
+  },
+);
 
 /** State record of the names of one kind of resource, or of the IDs of an entity's grants. */
 export interface OidcIndex {
   readonly entries: readonly string[];
 }
-export const oidcIndexCodec: wire.MessageCodec<OidcIndex> = wire.message({
-  entries: wire.repeatedText(1),
-});
+export const oidcIndexCodec: wire.MessageCodec<OidcIndex> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OidcIndex> = {
+      entries: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.entries); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.entries);
+  },
+);

@@ -8,10 +8,25 @@ export interface JwksPair {
   /** PEM CA certificates. If absent or empty, the system's trust store applies. */
   readonly ca: string | undefined;
 }
-export const jwksPairCodec: wire.MessageCodec<JwksPair> = wire.message({
-  url: wire.text(1),
-  ca: wire.optionalText(2),
-});
+export const jwksPairCodec: wire.MessageCodec<JwksPair> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<JwksPair> = {
+      url: '',
+      ca: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.url = reader.readText(); break;
+        case 2: value.ca = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.url);
+    writer.writeOptionalText(2, value.ca);
+  },
+);
 
 /** How the mount verifies tokens: with public keys, a JWKS URL or OIDC discovery. */
 export interface JwtConfig {
@@ -43,35 +58,95 @@ export interface JwtConfig {
   /** `ibmisam` or `secureauth`, whose groups claim is one string. Empty for other providers. */
   readonly groupsProvider: string;
 }
-export const jwtConfigCodec: wire.MessageCodec<JwtConfig> = wire.message({
-  publicKeys: wire.repeatedText(1),
-  jwksUrl: wire.text(2),
-  jwksCa: wire.text(3),
-  discoveryUrl: wire.text(4),
-  discoveryCa: wire.text(5),
-  boundIssuer: wire.text(6),
-  algorithms: wire.repeatedText(7),
-  defaultRole: wire.text(8),
-  clientId: wire.text(9),
-  clientSecret: wire.text(10),
-  flowKey: wire.bytes(11),
-  hasNamespaceInState: wire.bool(12),
-  isAzure: wire.bool(13),
-  jwksPairs: wire.repeatedEmbed(14, jwksPairCodec),
-  responseMode: wire.text(15),
-  responseTypes: wire.repeatedText(16),
-  groupsProvider: wire.text(17),
-});
+export const jwtConfigCodec: wire.MessageCodec<JwtConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<JwtConfig> = {
+      publicKeys: [],
+      jwksUrl: '',
+      jwksCa: '',
+      discoveryUrl: '',
+      discoveryCa: '',
+      boundIssuer: '',
+      algorithms: [],
+      defaultRole: '',
+      clientId: '',
+      clientSecret: '',
+      flowKey: wire.noBytes,
+      hasNamespaceInState: false,
+      isAzure: false,
+      jwksPairs: [],
+      responseMode: '',
+      responseTypes: [],
+      groupsProvider: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.publicKeys); break;
+        case 2: value.jwksUrl = reader.readText(); break;
+        case 3: value.jwksCa = reader.readText(); break;
+        case 4: value.discoveryUrl = reader.readText(); break;
+        case 5: value.discoveryCa = reader.readText(); break;
+        case 6: value.boundIssuer = reader.readText(); break;
+        case 7: reader.readRepeatedText(value.algorithms); break;
+        case 8: value.defaultRole = reader.readText(); break;
+        case 9: value.clientId = reader.readText(); break;
+        case 10: value.clientSecret = reader.readText(); break;
+        case 11: value.flowKey = reader.readBytes(); break;
+        case 12: value.hasNamespaceInState = reader.readBool(); break;
+        case 13: value.isAzure = reader.readBool(); break;
+        case 14: reader.readRepeatedMessage(value.jwksPairs, jwksPairCodec); break;
+        case 15: value.responseMode = reader.readText(); break;
+        case 16: reader.readRepeatedText(value.responseTypes); break;
+        case 17: value.groupsProvider = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.publicKeys);
+    writer.writeText(2, value.jwksUrl);
+    writer.writeText(3, value.jwksCa);
+    writer.writeText(4, value.discoveryUrl);
+    writer.writeText(5, value.discoveryCa);
+    writer.writeText(6, value.boundIssuer);
+    writer.writeRepeatedText(7, value.algorithms);
+    writer.writeText(8, value.defaultRole);
+    writer.writeText(9, value.clientId);
+    writer.writeText(10, value.clientSecret);
+    writer.writeBytes(11, value.flowKey);
+    writer.writeBool(12, value.hasNamespaceInState);
+    writer.writeBool(13, value.isAzure);
+    writer.writeRepeatedMessage(14, value.jwksPairs, jwksPairCodec);
+    writer.writeText(15, value.responseMode);
+    writer.writeRepeatedText(16, value.responseTypes);
+    writer.writeText(17, value.groupsProvider);
+  },
+);
 
 export interface ClaimMapping {
   readonly claim: string;
   /** Name of the token metadata field that receives the claim's value. */
   readonly key: string;
 }
-export const claimMappingCodec: wire.MessageCodec<ClaimMapping> = wire.message({
-  claim: wire.text(1),
-  key: wire.text(2),
-});
+export const claimMappingCodec: wire.MessageCodec<ClaimMapping> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ClaimMapping> = {
+      claim: '',
+      key: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.claim = reader.readText(); break;
+        case 2: value.key = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.claim);
+    writer.writeText(2, value.key);
+  },
+);
 
 export interface JwtRole {
   readonly name: string;
@@ -110,38 +185,108 @@ export interface JwtRole {
    */
   readonly wasNarrowed: boolean;
 }
-export const jwtRoleCodec: wire.MessageCodec<JwtRole> = wire.message({
-  name: wire.text(1),
-  kind: wire.text(2),
-  boundAudiences: wire.repeatedText(3),
-  boundSubject: wire.text(4),
-  boundClaims: wire.text(5),
-  matchesGlobs: wire.bool(6),
-  claimMappings: wire.repeatedEmbed(7, claimMappingCodec),
-  userClaim: wire.text(8),
-  isUserClaimPointer: wire.bool(9),
-  groupsClaim: wire.text(10),
-  expirationLeeway: wire.optionalUint(11),
-  notBeforeLeeway: wire.optionalUint(12),
-  clockSkewLeeway: wire.optionalUint(13),
-  scopes: wire.repeatedText(14),
-  redirectUris: wire.repeatedText(15),
-  maxAgeSeconds: wire.uint(16),
-  tokenSettings: wire.embed(17, storedTokenSettingsCodec),
-  legacyFieldNames: wire.repeatedText(18),
-  callbackMode: wire.text(19),
-  pollSeconds: wire.uint(20),
-  usesPolicyTemplates: wire.bool(21),
-  isVerbose: wire.bool(22),
-  wasNarrowed: wire.bool(23),
-});
+export const jwtRoleCodec: wire.MessageCodec<JwtRole> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<JwtRole> = {
+      name: '',
+      kind: '',
+      boundAudiences: [],
+      boundSubject: '',
+      boundClaims: '',
+      matchesGlobs: false,
+      claimMappings: [],
+      userClaim: '',
+      isUserClaimPointer: false,
+      groupsClaim: '',
+      expirationLeeway: undefined,
+      notBeforeLeeway: undefined,
+      clockSkewLeeway: undefined,
+      scopes: [],
+      redirectUris: [],
+      maxAgeSeconds: 0,
+      tokenSettings: undefined,
+      legacyFieldNames: [],
+      callbackMode: '',
+      pollSeconds: 0,
+      usesPolicyTemplates: false,
+      isVerbose: false,
+      wasNarrowed: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.kind = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.boundAudiences); break;
+        case 4: value.boundSubject = reader.readText(); break;
+        case 5: value.boundClaims = reader.readText(); break;
+        case 6: value.matchesGlobs = reader.readBool(); break;
+        case 7: reader.readRepeatedMessage(value.claimMappings, claimMappingCodec); break;
+        case 8: value.userClaim = reader.readText(); break;
+        case 9: value.isUserClaimPointer = reader.readBool(); break;
+        case 10: value.groupsClaim = reader.readText(); break;
+        case 11: value.expirationLeeway = reader.readUint(); break;
+        case 12: value.notBeforeLeeway = reader.readUint(); break;
+        case 13: value.clockSkewLeeway = reader.readUint(); break;
+        case 14: reader.readRepeatedText(value.scopes); break;
+        case 15: reader.readRepeatedText(value.redirectUris); break;
+        case 16: value.maxAgeSeconds = reader.readUint(); break;
+        case 17: value.tokenSettings = reader.readMessage(storedTokenSettingsCodec); break;
+        case 18: reader.readRepeatedText(value.legacyFieldNames); break;
+        case 19: value.callbackMode = reader.readText(); break;
+        case 20: value.pollSeconds = reader.readUint(); break;
+        case 21: value.usesPolicyTemplates = reader.readBool(); break;
+        case 22: value.isVerbose = reader.readBool(); break;
+        case 23: value.wasNarrowed = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.kind);
+    writer.writeRepeatedText(3, value.boundAudiences);
+    writer.writeText(4, value.boundSubject);
+    writer.writeText(5, value.boundClaims);
+    writer.writeBool(6, value.matchesGlobs);
+    writer.writeRepeatedMessage(7, value.claimMappings, claimMappingCodec);
+    writer.writeText(8, value.userClaim);
+    writer.writeBool(9, value.isUserClaimPointer);
+    writer.writeText(10, value.groupsClaim);
+    writer.writeOptionalUint(11, value.expirationLeeway);
+    writer.writeOptionalUint(12, value.notBeforeLeeway);
+    writer.writeOptionalUint(13, value.clockSkewLeeway);
+    writer.writeRepeatedText(14, value.scopes);
+    writer.writeRepeatedText(15, value.redirectUris);
+    writer.writeUint(16, value.maxAgeSeconds);
+    writer.writeMessage(17, value.tokenSettings, storedTokenSettingsCodec);
+    writer.writeRepeatedText(18, value.legacyFieldNames);
+    writer.writeText(19, value.callbackMode);
+    writer.writeUint(20, value.pollSeconds);
+    writer.writeBool(21, value.usesPolicyTemplates);
+    writer.writeBool(22, value.isVerbose);
+    writer.writeBool(23, value.wasNarrowed);
+  },
+);
 
 export interface RoleDeleted {
   readonly name: string;
 }
-export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RoleDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** An OIDC login that the user has approved, stored until the client polls for it. */
 export interface ConfirmedLogin {
@@ -150,19 +295,49 @@ export interface ConfirmedLogin {
   readonly login: Uint8Array;
   readonly expiresMs: number;
 }
-export const confirmedLoginCodec: wire.MessageCodec<ConfirmedLogin> = wire.message({
-  id: wire.text(1),
-  login: wire.bytes(2),
-  expiresMs: wire.uint(3),
-});
+export const confirmedLoginCodec: wire.MessageCodec<ConfirmedLogin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ConfirmedLogin> = {
+      id: '',
+      login: wire.noBytes,
+      expiresMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.login = reader.readBytes(); break;
+        case 3: value.expiresMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeBytes(2, value.login);
+    writer.writeUint(3, value.expiresMs);
+  },
+);
 
 /** Deletes an approved OIDC login after the client has retrieved it or it has expired. */
 export interface ConfirmedLoginDeleted {
   readonly id: string;
 }
-export const confirmedLoginDeletedCodec: wire.MessageCodec<ConfirmedLoginDeleted> = wire.message({
-  id: wire.text(1),
-});
+export const confirmedLoginDeletedCodec: wire.MessageCodec<ConfirmedLoginDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ConfirmedLoginDeleted> = {
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+  },
+);
 
 export type JwtFact =
   | ({ readonly type: 'configWritten' } & JwtConfig)
@@ -170,7 +345,7 @@ export type JwtFact =
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
   | ({ readonly type: 'loginConfirmed' } & ConfirmedLogin)
   | ({ readonly type: 'confirmedLoginDeleted' } & ConfirmedLoginDeleted);
-export const jwtFacts: wire.Codec<JwtFact> = wire.createFactCodec({
+export const jwtFacts: wire.Codec<JwtFact> = /* @__PURE__ */ wire.createFactCodec({
   configWritten: [1, jwtConfigCodec],
   roleWritten: [2, jwtRoleCodec],
   roleDeleted: [3, roleDeletedCodec],
@@ -182,10 +357,25 @@ export interface MetadataPair {
   readonly key: string;
   readonly value: string;
 }
-export const metadataPairCodec: wire.MessageCodec<MetadataPair> = wire.message({
-  key: wire.text(1),
-  value: wire.text(2),
-});
+export const metadataPairCodec: wire.MessageCodec<MetadataPair> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MetadataPair> = {
+      key: '',
+      value: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.value = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeText(2, value.value);
+  },
+);
 
 /** Login data that is stored with a token for renewals. */
 export interface JwtLogin {
@@ -209,15 +399,46 @@ export interface JwtLogin {
   /** Hash of the element of `JwtConfig.public_keys` that verified the JWT, if any. */
   readonly keyHash: string;
 }
-export const jwtLoginCodec: wire.MessageCodec<JwtLogin> = wire.message({
-  roleName: wire.text(1),
-  user: wire.text(2),
-  groups: wire.repeatedText(3),
-  metadata: wire.repeatedEmbed(4, metadataPairCodec),
-  policies: wire.repeatedText(5),
-  policyTemplates: wire.repeatedText(6),
-  subject: wire.text(7),
-  links: wire.repeatedEmbed(8, linkCodec),
-  claims: wire.text(9),
-  keyHash: wire.text(10),
-});
+export const jwtLoginCodec: wire.MessageCodec<JwtLogin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<JwtLogin> = {
+      roleName: '',
+      user: '',
+      groups: [],
+      metadata: [],
+      policies: [],
+      policyTemplates: [],
+      subject: '',
+      links: [],
+      claims: '',
+      keyHash: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.roleName = reader.readText(); break;
+        case 2: value.user = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.groups); break;
+        case 4: reader.readRepeatedMessage(value.metadata, metadataPairCodec); break;
+        case 5: reader.readRepeatedText(value.policies); break;
+        case 6: reader.readRepeatedText(value.policyTemplates); break;
+        case 7: value.subject = reader.readText(); break;
+        case 8: reader.readRepeatedMessage(value.links, linkCodec); break;
+        case 9: value.claims = reader.readText(); break;
+        case 10: value.keyHash = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.roleName);
+    writer.writeText(2, value.user);
+    writer.writeRepeatedText(3, value.groups);
+    writer.writeRepeatedMessage(4, value.metadata, metadataPairCodec);
+    writer.writeRepeatedText(5, value.policies);
+    writer.writeRepeatedText(6, value.policyTemplates);
+    writer.writeText(7, value.subject);
+    writer.writeRepeatedMessage(8, value.links, linkCodec);
+    writer.writeText(9, value.claims);
+    writer.writeText(10, value.keyHash);
+  },
+);

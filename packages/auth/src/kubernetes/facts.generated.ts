@@ -18,17 +18,46 @@ export interface KubernetesConfig {
   /** Whether service account annotations become alias metadata. */
   readonly usesAnnotations: boolean;
 }
-export const kubernetesConfigCodec: wire.MessageCodec<KubernetesConfig> = wire.message({
-  host: wire.text(1),
-  caCertificate: wire.text(2),
-  reviewerToken: wire.text(3),
-  publicKeys: wire.repeatedText(4),
-  ignoresPod: wire.bool(5),
-  issuer: wire.text(6),
-  ignoresIssuer: wire.bool(7),
-  verifiesLocally: wire.bool(8),
-  usesAnnotations: wire.bool(9),
-});
+export const kubernetesConfigCodec: wire.MessageCodec<KubernetesConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KubernetesConfig> = {
+      host: '',
+      caCertificate: '',
+      reviewerToken: '',
+      publicKeys: [],
+      ignoresPod: false,
+      issuer: '',
+      ignoresIssuer: false,
+      verifiesLocally: false,
+      usesAnnotations: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.host = reader.readText(); break;
+        case 2: value.caCertificate = reader.readText(); break;
+        case 3: value.reviewerToken = reader.readText(); break;
+        case 4: reader.readRepeatedText(value.publicKeys); break;
+        case 5: value.ignoresPod = reader.readBool(); break;
+        case 6: value.issuer = reader.readText(); break;
+        case 7: value.ignoresIssuer = reader.readBool(); break;
+        case 8: value.verifiesLocally = reader.readBool(); break;
+        case 9: value.usesAnnotations = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.host);
+    writer.writeText(2, value.caCertificate);
+    writer.writeText(3, value.reviewerToken);
+    writer.writeRepeatedText(4, value.publicKeys);
+    writer.writeBool(5, value.ignoresPod);
+    writer.writeText(6, value.issuer);
+    writer.writeBool(7, value.ignoresIssuer);
+    writer.writeBool(8, value.verifiesLocally);
+    writer.writeBool(9, value.usesAnnotations);
+  },
+);
 
 export interface KubernetesRole {
   readonly name: string;
@@ -49,30 +78,72 @@ export interface KubernetesRole {
    */
   readonly usesDefaultAudiences: boolean;
 }
-export const kubernetesRoleCodec: wire.MessageCodec<KubernetesRole> = wire.message({
-  name: wire.text(1),
-  accountNames: wire.repeatedText(2),
-  namespaces: wire.repeatedText(3),
-  namespaceSelector: wire.text(4),
-  audience: wire.text(5),
-  aliasNameSource: wire.text(6),
-  tokenSettings: wire.embed(7, storedTokenSettingsCodec),
-  legacyFieldNames: wire.repeatedText(8),
-  usesDefaultAudiences: wire.bool(9),
-});
+export const kubernetesRoleCodec: wire.MessageCodec<KubernetesRole> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KubernetesRole> = {
+      name: '',
+      accountNames: [],
+      namespaces: [],
+      namespaceSelector: '',
+      audience: '',
+      aliasNameSource: '',
+      tokenSettings: undefined,
+      legacyFieldNames: [],
+      usesDefaultAudiences: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.accountNames); break;
+        case 3: reader.readRepeatedText(value.namespaces); break;
+        case 4: value.namespaceSelector = reader.readText(); break;
+        case 5: value.audience = reader.readText(); break;
+        case 6: value.aliasNameSource = reader.readText(); break;
+        case 7: value.tokenSettings = reader.readMessage(storedTokenSettingsCodec); break;
+        case 8: reader.readRepeatedText(value.legacyFieldNames); break;
+        case 9: value.usesDefaultAudiences = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeRepeatedText(2, value.accountNames);
+    writer.writeRepeatedText(3, value.namespaces);
+    writer.writeText(4, value.namespaceSelector);
+    writer.writeText(5, value.audience);
+    writer.writeText(6, value.aliasNameSource);
+    writer.writeMessage(7, value.tokenSettings, storedTokenSettingsCodec);
+    writer.writeRepeatedText(8, value.legacyFieldNames);
+    writer.writeBool(9, value.usesDefaultAudiences);
+  },
+);
 
 export interface RoleDeleted {
   readonly name: string;
 }
-export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RoleDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export type KubernetesFact =
   | ({ readonly type: 'configWritten' } & KubernetesConfig)
   | ({ readonly type: 'roleWritten' } & KubernetesRole)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted);
-export const kubernetesFacts: wire.Codec<KubernetesFact> = wire.createFactCodec({
+export const kubernetesFacts: wire.Codec<KubernetesFact> = /* @__PURE__ */ wire.createFactCodec({
   configWritten: [1, kubernetesConfigCodec],
   roleWritten: [2, kubernetesRoleCodec],
   roleDeleted: [3, roleDeletedCodec],
@@ -84,10 +155,25 @@ export interface VerifiedAccount {
   /** The labels of the namespace as a JSON object. Empty unless the role's selector admitted the account. */
   readonly namespaceLabels: string;
 }
-export const verifiedAccountCodec: wire.MessageCodec<VerifiedAccount> = wire.message({
-  audiences: wire.repeatedText(1),
-  namespaceLabels: wire.text(2),
-});
+export const verifiedAccountCodec: wire.MessageCodec<VerifiedAccount> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<VerifiedAccount> = {
+      audiences: [],
+      namespaceLabels: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.audiences); break;
+        case 2: value.namespaceLabels = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.audiences);
+    writer.writeText(2, value.namespaceLabels);
+  },
+);
 
 /** Login data that is stored with a token for renewals. */
 export interface KubernetesLogin {
@@ -100,11 +186,34 @@ export interface KubernetesLogin {
   /** Absent for a login that 0.1.0-rc.3 or an earlier version accepted. */
   readonly verified: VerifiedAccount | undefined;
 }
-export const kubernetesLoginCodec: wire.MessageCodec<KubernetesLogin> = wire.message({
-  roleName: wire.text(1),
-  namespace: wire.text(2),
-  accountName: wire.text(3),
-  accountUid: wire.text(4),
-  jwt: wire.text(5),
-  verified: wire.embed(6, verifiedAccountCodec),
-});
+export const kubernetesLoginCodec: wire.MessageCodec<KubernetesLogin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KubernetesLogin> = {
+      roleName: '',
+      namespace: '',
+      accountName: '',
+      accountUid: '',
+      jwt: '',
+      verified: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.roleName = reader.readText(); break;
+        case 2: value.namespace = reader.readText(); break;
+        case 3: value.accountName = reader.readText(); break;
+        case 4: value.accountUid = reader.readText(); break;
+        case 5: value.jwt = reader.readText(); break;
+        case 6: value.verified = reader.readMessage(verifiedAccountCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.roleName);
+    writer.writeText(2, value.namespace);
+    writer.writeText(3, value.accountName);
+    writer.writeText(4, value.accountUid);
+    writer.writeText(5, value.jwt);
+    writer.writeMessage(6, value.verified, verifiedAccountCodec);
+  },
+);

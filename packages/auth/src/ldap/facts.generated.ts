@@ -56,40 +56,115 @@ export interface LdapConfig {
   /** Whether passwords may reach another machine without TLS. Absent before fact version 15, which allowed that. */
   readonly allowsPlaintext: boolean | undefined;
 }
-export const ldapConfigCodec: wire.MessageCodec<LdapConfig> = wire.message({
-  urls: wire.repeatedText(1),
-  userDn: wire.text(2),
-  userAttribute: wire.text(3),
-  userFilter: wire.text(4),
-  upnDomain: wire.text(5),
-  groupDn: wire.text(6),
-  groupAttribute: wire.text(7),
-  groupFilter: wire.text(8),
-  bindDn: wire.text(9),
-  bindPassword: wire.text(10),
-  discoversDn: wire.bool(11),
-  anonymousGroupSearch: wire.bool(12),
-  caCertificate: wire.text(13),
-  clientCertificate: wire.text(14),
-  clientKey: wire.text(15),
-  startsTls: wire.bool(16),
-  insecureTls: wire.bool(17),
-  tlsMin: wire.text(18),
-  tlsMax: wire.text(19),
-  connectSeconds: wire.uint(20),
-  requestSeconds: wire.uint(21),
-  pageSize: wire.uint(22),
-  dereferences: wire.text(23),
-  isCaseSensitive: wire.bool(24),
-  usernameAsAlias: wire.bool(25),
-  tokenSettings: wire.embed(26, storedTokenSettingsCodec),
-  isPagingDisabled: wire.bool(27),
-  usesTokenGroups: wire.bool(28),
-  requiresUpperCaseCn: wire.bool(29),
-  allowsSamAccountName: wire.bool(30),
-  isNullBindRequested: wire.bool(31),
-  allowsPlaintext: wire.optionalBool(32),
-});
+export const ldapConfigCodec: wire.MessageCodec<LdapConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<LdapConfig> = {
+      urls: [],
+      userDn: '',
+      userAttribute: '',
+      userFilter: '',
+      upnDomain: '',
+      groupDn: '',
+      groupAttribute: '',
+      groupFilter: '',
+      bindDn: '',
+      bindPassword: '',
+      discoversDn: false,
+      anonymousGroupSearch: false,
+      caCertificate: '',
+      clientCertificate: '',
+      clientKey: '',
+      startsTls: false,
+      insecureTls: false,
+      tlsMin: '',
+      tlsMax: '',
+      connectSeconds: 0,
+      requestSeconds: 0,
+      pageSize: 0,
+      dereferences: '',
+      isCaseSensitive: false,
+      usernameAsAlias: false,
+      tokenSettings: undefined,
+      isPagingDisabled: false,
+      usesTokenGroups: false,
+      requiresUpperCaseCn: false,
+      allowsSamAccountName: false,
+      isNullBindRequested: false,
+      allowsPlaintext: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.urls); break;
+        case 2: value.userDn = reader.readText(); break;
+        case 3: value.userAttribute = reader.readText(); break;
+        case 4: value.userFilter = reader.readText(); break;
+        case 5: value.upnDomain = reader.readText(); break;
+        case 6: value.groupDn = reader.readText(); break;
+        case 7: value.groupAttribute = reader.readText(); break;
+        case 8: value.groupFilter = reader.readText(); break;
+        case 9: value.bindDn = reader.readText(); break;
+        case 10: value.bindPassword = reader.readText(); break;
+        case 11: value.discoversDn = reader.readBool(); break;
+        case 12: value.anonymousGroupSearch = reader.readBool(); break;
+        case 13: value.caCertificate = reader.readText(); break;
+        case 14: value.clientCertificate = reader.readText(); break;
+        case 15: value.clientKey = reader.readText(); break;
+        case 16: value.startsTls = reader.readBool(); break;
+        case 17: value.insecureTls = reader.readBool(); break;
+        case 18: value.tlsMin = reader.readText(); break;
+        case 19: value.tlsMax = reader.readText(); break;
+        case 20: value.connectSeconds = reader.readUint(); break;
+        case 21: value.requestSeconds = reader.readUint(); break;
+        case 22: value.pageSize = reader.readUint(); break;
+        case 23: value.dereferences = reader.readText(); break;
+        case 24: value.isCaseSensitive = reader.readBool(); break;
+        case 25: value.usernameAsAlias = reader.readBool(); break;
+        case 26: value.tokenSettings = reader.readMessage(storedTokenSettingsCodec); break;
+        case 27: value.isPagingDisabled = reader.readBool(); break;
+        case 28: value.usesTokenGroups = reader.readBool(); break;
+        case 29: value.requiresUpperCaseCn = reader.readBool(); break;
+        case 30: value.allowsSamAccountName = reader.readBool(); break;
+        case 31: value.isNullBindRequested = reader.readBool(); break;
+        case 32: value.allowsPlaintext = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.urls);
+    writer.writeText(2, value.userDn);
+    writer.writeText(3, value.userAttribute);
+    writer.writeText(4, value.userFilter);
+    writer.writeText(5, value.upnDomain);
+    writer.writeText(6, value.groupDn);
+    writer.writeText(7, value.groupAttribute);
+    writer.writeText(8, value.groupFilter);
+    writer.writeText(9, value.bindDn);
+    writer.writeText(10, value.bindPassword);
+    writer.writeBool(11, value.discoversDn);
+    writer.writeBool(12, value.anonymousGroupSearch);
+    writer.writeText(13, value.caCertificate);
+    writer.writeText(14, value.clientCertificate);
+    writer.writeText(15, value.clientKey);
+    writer.writeBool(16, value.startsTls);
+    writer.writeBool(17, value.insecureTls);
+    writer.writeText(18, value.tlsMin);
+    writer.writeText(19, value.tlsMax);
+    writer.writeUint(20, value.connectSeconds);
+    writer.writeUint(21, value.requestSeconds);
+    writer.writeUint(22, value.pageSize);
+    writer.writeText(23, value.dereferences);
+    writer.writeBool(24, value.isCaseSensitive);
+    writer.writeBool(25, value.usernameAsAlias);
+    writer.writeMessage(26, value.tokenSettings, storedTokenSettingsCodec);
+    writer.writeBool(27, value.isPagingDisabled);
+    writer.writeBool(28, value.usesTokenGroups);
+    writer.writeBool(29, value.requiresUpperCaseCn);
+    writer.writeBool(30, value.allowsSamAccountName);
+    writer.writeBool(31, value.isNullBindRequested);
+    writer.writeOptionalBool(32, value.allowsPlaintext);
+  },
+);
 
 /** Additional policies and groups of a directory user. */
 export interface LdapUser {
@@ -97,42 +172,113 @@ export interface LdapUser {
   readonly policies: readonly string[];
   readonly groups: readonly string[];
 }
-export const ldapUserCodec: wire.MessageCodec<LdapUser> = wire.message({
-  name: wire.text(1),
-  policies: wire.repeatedText(2),
-  groups: wire.repeatedText(3),
-});
+export const ldapUserCodec: wire.MessageCodec<LdapUser> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<LdapUser> = {
+      name: '',
+      policies: [],
+      groups: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.policies); break;
+        case 3: reader.readRepeatedText(value.groups); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeRepeatedText(2, value.policies);
+    writer.writeRepeatedText(3, value.groups);
+  },
+);
 
 export interface UserDeleted {
   readonly name: string;
 }
-export const userDeletedCodec: wire.MessageCodec<UserDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const userDeletedCodec: wire.MessageCodec<UserDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UserDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Policies for the members of a directory group. */
 export interface LdapGroup {
   readonly name: string;
   readonly policies: readonly string[];
 }
-export const ldapGroupCodec: wire.MessageCodec<LdapGroup> = wire.message({
-  name: wire.text(1),
-  policies: wire.repeatedText(2),
-});
+export const ldapGroupCodec: wire.MessageCodec<LdapGroup> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<LdapGroup> = {
+      name: '',
+      policies: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.policies); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeRepeatedText(2, value.policies);
+  },
+);
 
 export interface GroupDeleted {
   readonly name: string;
 }
-export const groupDeletedCodec: wire.MessageCodec<GroupDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const groupDeletedCodec: wire.MessageCodec<GroupDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<GroupDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export interface FailuresReset {
   readonly name: string;
 }
-export const failuresResetCodec: wire.MessageCodec<FailuresReset> = wire.message({
-  name: wire.text(1),
-});
+export const failuresResetCodec: wire.MessageCodec<FailuresReset> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<FailuresReset> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export type LdapFact =
   | ({ readonly type: 'configWritten' } & LdapConfig)
@@ -142,7 +288,7 @@ export type LdapFact =
   | ({ readonly type: 'groupDeleted' } & GroupDeleted)
   | ({ readonly type: 'loginFailed' } & FailedLogin)
   | ({ readonly type: 'failuresReset' } & FailuresReset);
-export const ldapFacts: wire.Codec<LdapFact> = wire.createFactCodec({
+export const ldapFacts: wire.Codec<LdapFact> = /* @__PURE__ */ wire.createFactCodec({
   configWritten: [1, ldapConfigCodec],
   userWritten: [2, ldapUserCodec],
   userDeleted: [3, userDeletedCodec],

@@ -13,20 +13,56 @@ export interface FailedLogin {
   readonly lockedMs: number;
   readonly resetMs: number;
 }
-export const failedLoginCodec: wire.MessageCodec<FailedLogin> = wire.message({
-  name: wire.text(1),
-  atMs: wire.uint(2),
-  threshold: wire.uint(3),
-  lockedMs: wire.uint(4),
-  resetMs: wire.uint(5),
-});
+export const failedLoginCodec: wire.MessageCodec<FailedLogin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<FailedLogin> = {
+      name: '',
+      atMs: 0,
+      threshold: 0,
+      lockedMs: 0,
+      resetMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.atMs = reader.readUint(); break;
+        case 3: value.threshold = reader.readUint(); break;
+        case 4: value.lockedMs = reader.readUint(); break;
+        case 5: value.resetMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeUint(2, value.atMs);
+    writer.writeUint(3, value.threshold);
+    writer.writeUint(4, value.lockedMs);
+    writer.writeUint(5, value.resetMs);
+  },
+);
 
 /** State record of a user's failed logins. */
 export interface Failures {
   readonly count: number;
   readonly lastMs: number;
 }
-export const failuresCodec: wire.MessageCodec<Failures> = wire.message({
-  count: wire.uint(1),
-  lastMs: wire.uint(2),
-});
+export const failuresCodec: wire.MessageCodec<Failures> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Failures> = {
+      count: 0,
+      lastMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.count = reader.readUint(); break;
+        case 2: value.lastMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.count);
+    writer.writeUint(2, value.lastMs);
+  },
+);

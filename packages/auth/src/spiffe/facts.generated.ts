@@ -12,12 +12,31 @@ export interface Config {
   /** For the profile `local`, the path of a SPIFFE secrets mount in the same namespace. */
   readonly mount: string;
 }
-export const configCodec: wire.MessageCodec<Config> = wire.message({
-  trustDomain: wire.text(1),
-  audiences: wire.repeatedText(2),
-  source: wire.embed(3, bundleSourceCodec),
-  mount: wire.text(4),
-});
+export const configCodec: wire.MessageCodec<Config> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Config> = {
+      trustDomain: '',
+      audiences: [],
+      source: undefined,
+      mount: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.trustDomain = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.audiences); break;
+        case 3: value.source = reader.readMessage(bundleSourceCodec); break;
+        case 4: value.mount = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.trustDomain);
+    writer.writeRepeatedText(2, value.audiences);
+    writer.writeMessage(3, value.source, bundleSourceCodec);
+    writer.writeText(4, value.mount);
+  },
+);
 
 export interface Role {
   readonly name: string;
@@ -25,26 +44,58 @@ export interface Role {
   readonly workloadIdPatterns: readonly string[];
   readonly tokenSettings: StoredTokenSettings | undefined;
 }
-export const roleCodec: wire.MessageCodec<Role> = wire.message({
-  name: wire.text(1),
-  displayName: wire.text(2),
-  workloadIdPatterns: wire.repeatedText(3),
-  tokenSettings: wire.embed(4, storedTokenSettingsCodec),
-});
+export const roleCodec: wire.MessageCodec<Role> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Role> = {
+      name: '',
+      displayName: '',
+      workloadIdPatterns: [],
+      tokenSettings: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.displayName = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.workloadIdPatterns); break;
+        case 4: value.tokenSettings = reader.readMessage(storedTokenSettingsCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.displayName);
+    writer.writeRepeatedText(3, value.workloadIdPatterns);
+    writer.writeMessage(4, value.tokenSettings, storedTokenSettingsCodec);
+  },
+);
 
 export interface RoleDeleted {
   readonly name: string;
 }
-export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RoleDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export type SpiffeauthFact =
   | ({ readonly type: 'configWritten' } & Config)
   | ({ readonly type: 'roleWritten' } & Role)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
   | ({ readonly type: 'bundleChecked' } & BundleCheck);
-export const spiffeauthFacts: wire.Codec<SpiffeauthFact> = wire.createFactCodec({
+export const spiffeauthFacts: wire.Codec<SpiffeauthFact> = /* @__PURE__ */ wire.createFactCodec({
   configWritten: [1, configCodec],
   roleWritten: [2, roleCodec],
   roleDeleted: [3, roleDeletedCodec],

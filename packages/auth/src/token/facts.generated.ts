@@ -8,18 +8,46 @@ export interface TokenSaltGenerated {
   /** Secret HMAC key of 32 random bytes. */
   readonly salt: Uint8Array;
 }
-export const tokenSaltGeneratedCodec: wire.MessageCodec<TokenSaltGenerated> = wire.message({
-  salt: wire.bytes(1),
-});
+export const tokenSaltGeneratedCodec: wire.MessageCodec<TokenSaltGenerated> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TokenSaltGenerated> = {
+      salt: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.salt = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBytes(1, value.salt);
+  },
+);
 
 export interface MetaPair {
   readonly key: string;
   readonly value: string;
 }
-export const metaPairCodec: wire.MessageCodec<MetaPair> = wire.message({
-  key: wire.text(1),
-  value: wire.text(2),
-});
+export const metaPairCodec: wire.MessageCodec<MetaPair> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MetaPair> = {
+      key: '',
+      value: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.value = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeText(2, value.value);
+  },
+);
 
 export interface IssuedToken {
   readonly id: string;
@@ -77,65 +105,177 @@ export interface IssuedToken {
   /** Whether the policies of the entity and its groups only restrict the token. Since fact version 15. */
   readonly hasOnlyNamedPolicies: boolean;
 }
-export const issuedTokenCodec: wire.MessageCodec<IssuedToken> = wire.message({
-  id: wire.text(1),
-  accessor: wire.text(2),
-  policies: wire.repeatedText(3),
-  displayName: wire.text(4),
-  meta: wire.repeatedEmbed(5, metaPairCodec),
-  createdMs: wire.uint(6),
-  expiresMs: wire.uint(7),
-  ttlSeconds: wire.uint(8),
-  explicitMaxTtlSeconds: wire.uint(9),
-  periodSeconds: wire.uint(10),
-  numUses: wire.uint(11),
-  isRenewable: wire.bool(12),
-  path: wire.text(13),
-  parentId: wire.text(14),
-  parentAccessor: wire.text(15),
-  depth: wire.uint(16),
-  loginMount: wire.text(18),
-  loginPayload: wire.bytes(19),
-  maxTtlSeconds: wire.uint(20),
-  boundCidrs: wire.repeatedText(21),
-  entityId: wire.text(22),
-  role: wire.text(23),
-  namespace: wire.text(24),
-  links: wire.repeatedEmbed(25, linkCodec),
-  loginRole: wire.text(26),
-  satisfiedMfa: wire.repeatedText(30),
-  roleUid: wire.text(31),
-  hasOnlyNamedPolicies: wire.bool(32),
-});
+export const issuedTokenCodec: wire.MessageCodec<IssuedToken> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuedToken> = {
+      id: '',
+      accessor: '',
+      policies: [],
+      displayName: '',
+      meta: [],
+      createdMs: 0,
+      expiresMs: 0,
+      ttlSeconds: 0,
+      explicitMaxTtlSeconds: 0,
+      periodSeconds: 0,
+      numUses: 0,
+      isRenewable: false,
+      path: '',
+      parentId: '',
+      parentAccessor: '',
+      depth: 0,
+      loginMount: '',
+      loginPayload: wire.noBytes,
+      maxTtlSeconds: 0,
+      boundCidrs: [],
+      entityId: '',
+      role: '',
+      namespace: '',
+      links: [],
+      loginRole: '',
+      satisfiedMfa: [],
+      roleUid: '',
+      hasOnlyNamedPolicies: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.accessor = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.policies); break;
+        case 4: value.displayName = reader.readText(); break;
+        case 5: reader.readRepeatedMessage(value.meta, metaPairCodec); break;
+        case 6: value.createdMs = reader.readUint(); break;
+        case 7: value.expiresMs = reader.readUint(); break;
+        case 8: value.ttlSeconds = reader.readUint(); break;
+        case 9: value.explicitMaxTtlSeconds = reader.readUint(); break;
+        case 10: value.periodSeconds = reader.readUint(); break;
+        case 11: value.numUses = reader.readUint(); break;
+        case 12: value.isRenewable = reader.readBool(); break;
+        case 13: value.path = reader.readText(); break;
+        case 14: value.parentId = reader.readText(); break;
+        case 15: value.parentAccessor = reader.readText(); break;
+        case 16: value.depth = reader.readUint(); break;
+        case 18: value.loginMount = reader.readText(); break;
+        case 19: value.loginPayload = reader.readBytes(); break;
+        case 20: value.maxTtlSeconds = reader.readUint(); break;
+        case 21: reader.readRepeatedText(value.boundCidrs); break;
+        case 22: value.entityId = reader.readText(); break;
+        case 23: value.role = reader.readText(); break;
+        case 24: value.namespace = reader.readText(); break;
+        case 25: reader.readRepeatedMessage(value.links, linkCodec); break;
+        case 26: value.loginRole = reader.readText(); break;
+        case 30: reader.readRepeatedText(value.satisfiedMfa); break;
+        case 31: value.roleUid = reader.readText(); break;
+        case 32: value.hasOnlyNamedPolicies = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.accessor);
+    writer.writeRepeatedText(3, value.policies);
+    writer.writeText(4, value.displayName);
+    writer.writeRepeatedMessage(5, value.meta, metaPairCodec);
+    writer.writeUint(6, value.createdMs);
+    writer.writeUint(7, value.expiresMs);
+    writer.writeUint(8, value.ttlSeconds);
+    writer.writeUint(9, value.explicitMaxTtlSeconds);
+    writer.writeUint(10, value.periodSeconds);
+    writer.writeUint(11, value.numUses);
+    writer.writeBool(12, value.isRenewable);
+    writer.writeText(13, value.path);
+    writer.writeText(14, value.parentId);
+    writer.writeText(15, value.parentAccessor);
+    writer.writeUint(16, value.depth);
+    writer.writeText(18, value.loginMount);
+    writer.writeBytes(19, value.loginPayload);
+    writer.writeUint(20, value.maxTtlSeconds);
+    writer.writeRepeatedText(21, value.boundCidrs);
+    writer.writeText(22, value.entityId);
+    writer.writeText(23, value.role);
+    writer.writeText(24, value.namespace);
+    writer.writeRepeatedMessage(25, value.links, linkCodec);
+    writer.writeText(26, value.loginRole);
+    writer.writeRepeatedText(30, value.satisfiedMfa);
+    writer.writeText(31, value.roleUid);
+    writer.writeBool(32, value.hasOnlyNamedPolicies);
+  },
+);
 
 export interface TokenRenewed {
   readonly id: string;
   readonly expiresMs: number;
   readonly renewedMs: number;
 }
-export const tokenRenewedCodec: wire.MessageCodec<TokenRenewed> = wire.message({
-  id: wire.text(1),
-  expiresMs: wire.uint(2),
-  renewedMs: wire.uint(3),
-});
+export const tokenRenewedCodec: wire.MessageCodec<TokenRenewed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TokenRenewed> = {
+      id: '',
+      expiresMs: 0,
+      renewedMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.expiresMs = reader.readUint(); break;
+        case 3: value.renewedMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeUint(2, value.expiresMs);
+    writer.writeUint(3, value.renewedMs);
+  },
+);
 
 /** Revokes a token and, unless `orphans_children` is set, all its descendants. */
 export interface TokenRevoked {
   readonly id: string;
   readonly orphansChildren: boolean;
 }
-export const tokenRevokedCodec: wire.MessageCodec<TokenRevoked> = wire.message({
-  id: wire.text(1),
-  orphansChildren: wire.bool(2),
-});
+export const tokenRevokedCodec: wire.MessageCodec<TokenRevoked> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TokenRevoked> = {
+      id: '',
+      orphansChildren: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.orphansChildren = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeBool(2, value.orphansChildren);
+  },
+);
 
 /** Consumes one use of a limited-use token. */
 export interface TokenUsed {
   readonly id: string;
 }
-export const tokenUsedCodec: wire.MessageCodec<TokenUsed> = wire.message({
-  id: wire.text(1),
-});
+export const tokenUsedCodec: wire.MessageCodec<TokenUsed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TokenUsed> = {
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+  },
+);
 
 /**
  * Records that a token has a lease or cubbyhole data, which must be cleaned up when the token expires or is revoked.
@@ -145,19 +285,47 @@ export interface TokenDependentAdded {
   /** ID of the namespace that stores the lease or the data. Empty for root. */
   readonly namespace: string;
 }
-export const tokenDependentAddedCodec: wire.MessageCodec<TokenDependentAdded> = wire.message({
-  id: wire.text(1),
-  namespace: wire.text(2),
-});
+export const tokenDependentAddedCodec: wire.MessageCodec<TokenDependentAdded> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TokenDependentAdded> = {
+      id: '',
+      namespace: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.namespace = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.namespace);
+  },
+);
 
 /** Records that the leases and cubbyholes of these expired or revoked tokens have been cleaned up. */
 export interface DependentsCleanedUp {
   /** Token IDs, or `<namespace>.<token ID>` for the cleanups that DependentsQueued added. */
   readonly ids: readonly string[];
 }
-export const dependentsCleanedUpCodec: wire.MessageCodec<DependentsCleanedUp> = wire.message({
-  ids: wire.repeatedText(1),
-});
+export const dependentsCleanedUpCodec: wire.MessageCodec<DependentsCleanedUp> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DependentsCleanedUp> = {
+      ids: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.ids); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.ids);
+  },
+);
 
 /** Constraints on the tokens created through a role. Used both in the log and in the state. */
 export interface TokenRole {
@@ -177,40 +345,105 @@ export interface TokenRole {
   /** Distinguishes the role from a later one with the same name. Empty for a role from before fact version 15. */
   readonly uid: string;
 }
-export const tokenRoleCodec: wire.MessageCodec<TokenRole> = wire.message({
-  name: wire.text(1),
-  allowedPolicies: wire.repeatedText(2),
-  disallowedPolicies: wire.repeatedText(3),
-  allowedGlobs: wire.repeatedText(4),
-  disallowedGlobs: wire.repeatedText(5),
-  isOrphan: wire.bool(6),
-  isRenewable: wire.bool(7),
-  pathSuffix: wire.text(8),
-  tokenSettings: wire.embed(9, storedTokenSettingsCodec),
-  allowedAliases: wire.repeatedText(10),
-  namespace: wire.text(11),
-  uid: wire.text(12),
-});
+export const tokenRoleCodec: wire.MessageCodec<TokenRole> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TokenRole> = {
+      name: '',
+      allowedPolicies: [],
+      disallowedPolicies: [],
+      allowedGlobs: [],
+      disallowedGlobs: [],
+      isOrphan: false,
+      isRenewable: false,
+      pathSuffix: '',
+      tokenSettings: undefined,
+      allowedAliases: [],
+      namespace: '',
+      uid: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.allowedPolicies); break;
+        case 3: reader.readRepeatedText(value.disallowedPolicies); break;
+        case 4: reader.readRepeatedText(value.allowedGlobs); break;
+        case 5: reader.readRepeatedText(value.disallowedGlobs); break;
+        case 6: value.isOrphan = reader.readBool(); break;
+        case 7: value.isRenewable = reader.readBool(); break;
+        case 8: value.pathSuffix = reader.readText(); break;
+        case 9: value.tokenSettings = reader.readMessage(storedTokenSettingsCodec); break;
+        case 10: reader.readRepeatedText(value.allowedAliases); break;
+        case 11: value.namespace = reader.readText(); break;
+        case 12: value.uid = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeRepeatedText(2, value.allowedPolicies);
+    writer.writeRepeatedText(3, value.disallowedPolicies);
+    writer.writeRepeatedText(4, value.allowedGlobs);
+    writer.writeRepeatedText(5, value.disallowedGlobs);
+    writer.writeBool(6, value.isOrphan);
+    writer.writeBool(7, value.isRenewable);
+    writer.writeText(8, value.pathSuffix);
+    writer.writeMessage(9, value.tokenSettings, storedTokenSettingsCodec);
+    writer.writeRepeatedText(10, value.allowedAliases);
+    writer.writeText(11, value.namespace);
+    writer.writeText(12, value.uid);
+  },
+);
 
 export interface RoleRemoved {
   readonly name: string;
   /** ID of the namespace. Empty for root. */
   readonly namespace: string;
 }
-export const roleRemovedCodec: wire.MessageCodec<RoleRemoved> = wire.message({
-  name: wire.text(1),
-  namespace: wire.text(2),
-});
+export const roleRemovedCodec: wire.MessageCodec<RoleRemoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RoleRemoved> = {
+      name: '',
+      namespace: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.namespace = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.namespace);
+  },
+);
 
 /** Queues the cleanup of a token's leases and cubbyholes in namespaces other than root. */
 export interface DependentsQueued {
   readonly id: string;
   readonly namespaces: readonly string[];
 }
-export const dependentsQueuedCodec: wire.MessageCodec<DependentsQueued> = wire.message({
-  id: wire.text(1),
-  namespaces: wire.repeatedText(2),
-});
+export const dependentsQueuedCodec: wire.MessageCodec<DependentsQueued> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DependentsQueued> = {
+      id: '',
+      namespaces: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.namespaces); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeRepeatedText(2, value.namespaces);
+  },
+);
 
 /** Allows links that are newer than the release. */
 export interface ContainmentReleased {
@@ -220,12 +453,31 @@ export interface ContainmentReleased {
   readonly releasedMs: number;
   readonly releasedBy: string;
 }
-export const containmentReleasedCodec: wire.MessageCodec<ContainmentReleased> = wire.message({
-  key: wire.text(1),
-  logTimeMs: wire.uint(2),
-  releasedMs: wire.uint(3),
-  releasedBy: wire.text(4),
-});
+export const containmentReleasedCodec: wire.MessageCodec<ContainmentReleased> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ContainmentReleased> = {
+      key: '',
+      logTimeMs: 0,
+      releasedMs: 0,
+      releasedBy: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.logTimeMs = reader.readUint(); break;
+        case 3: value.releasedMs = reader.readUint(); break;
+        case 4: value.releasedBy = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeUint(2, value.logTimeMs);
+    writer.writeUint(3, value.releasedMs);
+    writer.writeText(4, value.releasedBy);
+  },
+);
 
 /** Blocks principals, and starts a scan for what derives from them. Used both in the log and in the state. */
 export interface Containment {
@@ -265,27 +517,76 @@ export interface Containment {
   /** Whether the blocks no longer count toward the limits. */
   readonly isArchived: boolean;
 }
-export const containmentCodec: wire.MessageCodec<Containment> = wire.message({
-  key: wire.text(1),
-  principals: wire.repeatedText(2),
-  blockedMs: wire.uint(3),
-  sparedUntilMs: wire.uint(4),
-  kind: wire.text(5),
-  name: wire.text(6),
-  tenant: wire.text(7),
-  entityId: wire.text(8),
-  entityName: wire.text(9),
-  paths: wire.repeatedText(10),
-  reason: wire.text(11),
-  containedBy: wire.text(12),
-  containedMs: wire.uint(13),
-  createdMs: wire.uint(14),
-  callerId: wire.text(15),
-  release: wire.embed(17, containmentReleasedCodec),
-  foundAs: wire.text(18),
-  operatorLevel: wire.uint(19),
-  isArchived: wire.bool(20),
-});
+export const containmentCodec: wire.MessageCodec<Containment> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Containment> = {
+      key: '',
+      principals: [],
+      blockedMs: 0,
+      sparedUntilMs: 0,
+      kind: '',
+      name: '',
+      tenant: '',
+      entityId: '',
+      entityName: '',
+      paths: [],
+      reason: '',
+      containedBy: '',
+      containedMs: 0,
+      createdMs: 0,
+      callerId: '',
+      release: undefined,
+      foundAs: '',
+      operatorLevel: 0,
+      isArchived: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.principals); break;
+        case 3: value.blockedMs = reader.readUint(); break;
+        case 4: value.sparedUntilMs = reader.readUint(); break;
+        case 5: value.kind = reader.readText(); break;
+        case 6: value.name = reader.readText(); break;
+        case 7: value.tenant = reader.readText(); break;
+        case 8: value.entityId = reader.readText(); break;
+        case 9: value.entityName = reader.readText(); break;
+        case 10: reader.readRepeatedText(value.paths); break;
+        case 11: value.reason = reader.readText(); break;
+        case 12: value.containedBy = reader.readText(); break;
+        case 13: value.containedMs = reader.readUint(); break;
+        case 14: value.createdMs = reader.readUint(); break;
+        case 15: value.callerId = reader.readText(); break;
+        case 17: value.release = reader.readMessage(containmentReleasedCodec); break;
+        case 18: value.foundAs = reader.readText(); break;
+        case 19: value.operatorLevel = reader.readUint(); break;
+        case 20: value.isArchived = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeRepeatedText(2, value.principals);
+    writer.writeUint(3, value.blockedMs);
+    writer.writeUint(4, value.sparedUntilMs);
+    writer.writeText(5, value.kind);
+    writer.writeText(6, value.name);
+    writer.writeText(7, value.tenant);
+    writer.writeText(8, value.entityId);
+    writer.writeText(9, value.entityName);
+    writer.writeRepeatedText(10, value.paths);
+    writer.writeText(11, value.reason);
+    writer.writeText(12, value.containedBy);
+    writer.writeUint(13, value.containedMs);
+    writer.writeUint(14, value.createdMs);
+    writer.writeText(15, value.callerId);
+    writer.writeMessage(17, value.release, containmentReleasedCodec);
+    writer.writeText(18, value.foundAs);
+    writer.writeUint(19, value.operatorLevel);
+    writer.writeBool(20, value.isArchived);
+  },
+);
 
 /** The result of the latest scan. Used both in the log and in the state. */
 export interface ContainmentScan {
@@ -301,22 +602,58 @@ export interface ContainmentScan {
   /** The reasons why the scan may have left credentials unrevoked. */
   readonly problems: readonly string[];
 }
-export const containmentScanCodec: wire.MessageCodec<ContainmentScan> = wire.message({
-  key: wire.text(1),
-  startedMs: wire.uint(2),
-  scannedMs: wire.uint(3),
-  isFinished: wire.bool(4),
-  credentialsJson: wire.text(5),
-  problems: wire.repeatedText(6),
-});
+export const containmentScanCodec: wire.MessageCodec<ContainmentScan> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ContainmentScan> = {
+      key: '',
+      startedMs: 0,
+      scannedMs: 0,
+      isFinished: false,
+      credentialsJson: '',
+      problems: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.startedMs = reader.readUint(); break;
+        case 3: value.scannedMs = reader.readUint(); break;
+        case 4: value.isFinished = reader.readBool(); break;
+        case 5: value.credentialsJson = reader.readText(); break;
+        case 6: reader.readRepeatedText(value.problems); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeUint(2, value.startedMs);
+    writer.writeUint(3, value.scannedMs);
+    writer.writeBool(4, value.isFinished);
+    writer.writeText(5, value.credentialsJson);
+    writer.writeRepeatedText(6, value.problems);
+  },
+);
 
 /** Deletes a deleted namespace's containment and its blocks. */
 export interface ContainmentPurged {
   readonly key: string;
 }
-export const containmentPurgedCodec: wire.MessageCodec<ContainmentPurged> = wire.message({
-  key: wire.text(1),
-});
+export const containmentPurgedCodec: wire.MessageCodec<ContainmentPurged> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ContainmentPurged> = {
+      key: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+  },
+);
 
 /**
  * Blocks a principal for a limited time, and has its credentials revoked. Earlier handovers are spared.
@@ -338,33 +675,84 @@ export interface PrincipalRetired {
   /** Hashed names of the nested shares of the tenant's limit that the retirement uses, outermost first. */
   readonly shares: readonly string[];
 }
-export const principalRetiredCodec: wire.MessageCodec<PrincipalRetired> = wire.message({
-  principal: wire.text(1),
-  tenant: wire.text(2),
-  retiredMs: wire.uint(3),
-  expiresMs: wire.uint(4),
-  allowsLaterLinks: wire.bool(5),
-  containment: wire.embed(6, containmentCodec),
-  shares: wire.repeatedText(7),
-});
+export const principalRetiredCodec: wire.MessageCodec<PrincipalRetired> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<PrincipalRetired> = {
+      principal: '',
+      tenant: '',
+      retiredMs: 0,
+      expiresMs: 0,
+      allowsLaterLinks: false,
+      containment: undefined,
+      shares: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.principal = reader.readText(); break;
+        case 2: value.tenant = reader.readText(); break;
+        case 3: value.retiredMs = reader.readUint(); break;
+        case 4: value.expiresMs = reader.readUint(); break;
+        case 5: value.allowsLaterLinks = reader.readBool(); break;
+        case 6: value.containment = reader.readMessage(containmentCodec); break;
+        case 7: reader.readRepeatedText(value.shares); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.principal);
+    writer.writeText(2, value.tenant);
+    writer.writeUint(3, value.retiredMs);
+    writer.writeUint(4, value.expiresMs);
+    writer.writeBool(5, value.allowsLaterLinks);
+    writer.writeMessage(6, value.containment, containmentCodec);
+    writer.writeRepeatedText(7, value.shares);
+  },
+);
 
 /** Records that a scan has revoked the credentials of these retirements. */
 export interface RetirementsScanned {
   /** Keys of the index of unscanned retirements. */
   readonly keys: readonly string[];
 }
-export const retirementsScannedCodec: wire.MessageCodec<RetirementsScanned> = wire.message({
-  keys: wire.repeatedText(1),
-});
+export const retirementsScannedCodec: wire.MessageCodec<RetirementsScanned> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RetirementsScanned> = {
+      keys: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.keys); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.keys);
+  },
+);
 
 /** Deletes the blocks of retired principals. */
 export interface RetirementsExpired {
   /** Keys of the expiry index. */
   readonly keys: readonly string[];
 }
-export const retirementsExpiredCodec: wire.MessageCodec<RetirementsExpired> = wire.message({
-  keys: wire.repeatedText(1),
-});
+export const retirementsExpiredCodec: wire.MessageCodec<RetirementsExpired> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RetirementsExpired> = {
+      keys: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.keys); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.keys);
+  },
+);
 
 /** Counts a login's token against a lease count quota, until the token is revoked or removed after its expiry. */
 export interface TokenCounted {
@@ -374,28 +762,71 @@ export interface TokenCounted {
   /** The quota's role, in lower case. Empty for a quota on the whole mount. */
   readonly role: string;
 }
-export const tokenCountedCodec: wire.MessageCodec<TokenCounted> = wire.message({
-  id: wire.text(1),
-  loginMount: wire.text(2),
-  role: wire.text(3),
-});
+export const tokenCountedCodec: wire.MessageCodec<TokenCounted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TokenCounted> = {
+      id: '',
+      loginMount: '',
+      role: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.loginMount = reader.readText(); break;
+        case 3: value.role = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.loginMount);
+    writer.writeText(3, value.role);
+  },
+);
 
 /** Records that the state has all retirements of a restore's log entry, so that they can expire. */
 export interface RetirementsRestored {
   /** `CarriedContainments.id`. */
   readonly id: string;
 }
-export const retirementsRestoredCodec: wire.MessageCodec<RetirementsRestored> = wire.message({
-  id: wire.text(1),
-});
+export const retirementsRestoredCodec: wire.MessageCodec<RetirementsRestored> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RetirementsRestored> = {
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+  },
+);
 
 /** Frees the room of a released containment. Its blocks stay. */
 export interface ContainmentArchived {
   readonly key: string;
 }
-export const containmentArchivedCodec: wire.MessageCodec<ContainmentArchived> = wire.message({
-  key: wire.text(1),
-});
+export const containmentArchivedCodec: wire.MessageCodec<ContainmentArchived> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ContainmentArchived> = {
+      key: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+  },
+);
 
 /** Changes the index by which the leader finds the unfinished access requests of all namespaces. */
 export interface AccessRequestIndexed {
@@ -403,18 +834,46 @@ export interface AccessRequestIndexed {
   readonly added: readonly string[];
   readonly removed: readonly string[];
 }
-export const accessRequestIndexedCodec: wire.MessageCodec<AccessRequestIndexed> = wire.message({
-  added: wire.repeatedText(1),
-  removed: wire.repeatedText(2),
-});
+export const accessRequestIndexedCodec: wire.MessageCodec<AccessRequestIndexed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AccessRequestIndexed> = {
+      added: [],
+      removed: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.added); break;
+        case 2: reader.readRepeatedText(value.removed); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.added);
+    writer.writeRepeatedText(2, value.removed);
+  },
+);
 
 /** Records that the credentials of a namespace were checked against their changed sources. Since fact version 15. */
 export interface SourcesScanned {
   readonly namespace: string;
 }
-export const sourcesScannedCodec: wire.MessageCodec<SourcesScanned> = wire.message({
-  namespace: wire.text(1),
-});
+export const sourcesScannedCodec: wire.MessageCodec<SourcesScanned> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SourcesScanned> = {
+      namespace: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.namespace = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.namespace);
+  },
+);
 
 /** Gives the orphaned children of a token that was just revoked the origin of that token. Since fact version 15. */
 export interface OriginKept {
@@ -422,10 +881,25 @@ export interface OriginKept {
   /** An encoded `Origin`. */
   readonly origin: Uint8Array;
 }
-export const originKeptCodec: wire.MessageCodec<OriginKept> = wire.message({
-  id: wire.text(1),
-  origin: wire.bytes(2),
-});
+export const originKeptCodec: wire.MessageCodec<OriginKept> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OriginKept> = {
+      id: '',
+      origin: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.origin = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeBytes(2, value.origin);
+  },
+);
 
 export type TokenFact =
   | ({ readonly type: 'tokenSaltGenerated' } & TokenSaltGenerated)
@@ -451,7 +925,7 @@ export type TokenFact =
   | ({ readonly type: 'accessRequestIndexed' } & AccessRequestIndexed)
   | ({ readonly type: 'sourcesScanned' } & SourcesScanned)
   | ({ readonly type: 'originKept' } & OriginKept);
-export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
+export const tokenFacts: wire.Codec<TokenFact> = /* @__PURE__ */ wire.createFactCodec({
   tokenSaltGenerated: [1, tokenSaltGeneratedCodec],
   tokenIssued: [2, issuedTokenCodec],
   tokenRenewed: [3, tokenRenewedCodec],
@@ -485,13 +959,34 @@ export interface TokenRoleGrant {
   readonly policies: readonly string[];
   readonly boundCidrs: readonly string[];
 }
-export const tokenRoleGrantCodec: wire.MessageCodec<TokenRoleGrant> = wire.message({
-  namespace: wire.text(1),
-  role: wire.text(2),
-  roleUid: wire.text(3),
-  policies: wire.repeatedText(4),
-  boundCidrs: wire.repeatedText(5),
-});
+export const tokenRoleGrantCodec: wire.MessageCodec<TokenRoleGrant> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TokenRoleGrant> = {
+      namespace: '',
+      role: '',
+      roleUid: '',
+      policies: [],
+      boundCidrs: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.namespace = reader.readText(); break;
+        case 2: value.role = reader.readText(); break;
+        case 3: value.roleUid = reader.readText(); break;
+        case 4: reader.readRepeatedText(value.policies); break;
+        case 5: reader.readRepeatedText(value.boundCidrs); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.namespace);
+    writer.writeText(2, value.role);
+    writer.writeText(3, value.roleUid);
+    writer.writeRepeatedText(4, value.policies);
+    writer.writeRepeatedText(5, value.boundCidrs);
+  },
+);
 
 /**
  * The login and token roles from which a credential derives. The first fields are those of the login's `IssuedToken`,
@@ -511,17 +1006,46 @@ export interface Origin {
   readonly entityId: string;
   readonly aliasId: string;
 }
-export const originCodec: wire.MessageCodec<Origin> = wire.message({
-  loginMount: wire.text(1),
-  loginRole: wire.text(2),
-  roleUid: wire.text(3),
-  loginPayload: wire.bytes(4),
-  policies: wire.repeatedText(5),
-  boundCidrs: wire.repeatedText(6),
-  tokenRoles: wire.repeatedEmbed(7, tokenRoleGrantCodec),
-  entityId: wire.text(8),
-  aliasId: wire.text(9),
-});
+export const originCodec: wire.MessageCodec<Origin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Origin> = {
+      loginMount: '',
+      loginRole: '',
+      roleUid: '',
+      loginPayload: wire.noBytes,
+      policies: [],
+      boundCidrs: [],
+      tokenRoles: [],
+      entityId: '',
+      aliasId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.loginMount = reader.readText(); break;
+        case 2: value.loginRole = reader.readText(); break;
+        case 3: value.roleUid = reader.readText(); break;
+        case 4: value.loginPayload = reader.readBytes(); break;
+        case 5: reader.readRepeatedText(value.policies); break;
+        case 6: reader.readRepeatedText(value.boundCidrs); break;
+        case 7: reader.readRepeatedMessage(value.tokenRoles, tokenRoleGrantCodec); break;
+        case 8: value.entityId = reader.readText(); break;
+        case 9: value.aliasId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.loginMount);
+    writer.writeText(2, value.loginRole);
+    writer.writeText(3, value.roleUid);
+    writer.writeBytes(4, value.loginPayload);
+    writer.writeRepeatedText(5, value.policies);
+    writer.writeRepeatedText(6, value.boundCidrs);
+    writer.writeRepeatedMessage(7, value.tokenRoles, tokenRoleGrantCodec);
+    writer.writeText(8, value.entityId);
+    writer.writeText(9, value.aliasId);
+  },
+);
 
 export interface TokenRecord {
   readonly issued: IssuedToken | undefined;
@@ -530,11 +1054,28 @@ export interface TokenRecord {
   /** Whether the token was revoked without revoking its children. */
   readonly isReleased: boolean;
 }
-export const tokenRecordCodec: wire.MessageCodec<TokenRecord> = wire.message({
-  issued: wire.embed(1, issuedTokenCodec),
-  renewedMs: wire.uint(2),
-  isReleased: wire.bool(3),
-});
+export const tokenRecordCodec: wire.MessageCodec<TokenRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TokenRecord> = {
+      issued: undefined,
+      renewedMs: 0,
+      isReleased: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.issued = reader.readMessage(issuedTokenCodec); break;
+        case 2: value.renewedMs = reader.readUint(); break;
+        case 3: value.isReleased = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.issued, issuedTokenCodec);
+    writer.writeUint(2, value.renewedMs);
+    writer.writeBool(3, value.isReleased);
+  },
+);
 
 /** The effect of one containment or retirement on one principal. Times are log times. */
 export interface Block {
@@ -544,19 +1085,51 @@ export interface Block {
   readonly sparedUntilMs: number;
   readonly releasedMs: number;
 }
-export const blockCodec: wire.MessageCodec<Block> = wire.message({
-  key: wire.text(1),
-  blockedMs: wire.uint(2),
-  sparedUntilMs: wire.uint(3),
-  releasedMs: wire.uint(4),
-});
+export const blockCodec: wire.MessageCodec<Block> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Block> = {
+      key: '',
+      blockedMs: 0,
+      sparedUntilMs: 0,
+      releasedMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.blockedMs = reader.readUint(); break;
+        case 3: value.sparedUntilMs = reader.readUint(); break;
+        case 4: value.releasedMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeUint(2, value.blockedMs);
+    writer.writeUint(3, value.sparedUntilMs);
+    writer.writeUint(4, value.releasedMs);
+  },
+);
 
 export interface Blocks {
   readonly blocks: readonly Block[];
 }
-export const blocksCodec: wire.MessageCodec<Blocks> = wire.message({
-  blocks: wire.repeatedEmbed(1, blockCodec),
-});
+export const blocksCodec: wire.MessageCodec<Blocks> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Blocks> = {
+      blocks: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.blocks, blockCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.blocks, blockCodec);
+  },
+);
 
 /** The containments and retirements that a restore keeps. */
 export interface CarriedContainments {
@@ -565,8 +1138,25 @@ export interface CarriedContainments {
   /** A random ID of the restore. */
   readonly id: string;
 }
-export const carriedContainmentsCodec: wire.MessageCodec<CarriedContainments> = wire.message({
-  containments: wire.repeatedEmbed(1, containmentCodec),
-  retirements: wire.repeatedEmbed(2, principalRetiredCodec),
-  id: wire.text(3),
-});
+export const carriedContainmentsCodec: wire.MessageCodec<CarriedContainments> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CarriedContainments> = {
+      containments: [],
+      retirements: [],
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.containments, containmentCodec); break;
+        case 2: reader.readRepeatedMessage(value.retirements, principalRetiredCodec); break;
+        case 3: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.containments, containmentCodec);
+    writer.writeRepeatedMessage(2, value.retirements, principalRetiredCodec);
+    writer.writeText(3, value.id);
+  },
+);

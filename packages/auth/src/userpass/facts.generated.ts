@@ -19,38 +19,91 @@ export interface User {
   /** Whether an invitation created the user. Absent if the user was created before fact version 15. */
   readonly isInvited: boolean | undefined;
 }
-export const userCodec: wire.MessageCodec<User> = wire.message({
-  name: wire.text(1),
-  uid: wire.text(2),
-  passwordHash: wire.text(3),
-  tokenSettings: wire.embed(4, storedTokenSettingsCodec),
-  legacyFieldNames: wire.repeatedText(5),
-  hasImportedPassword: wire.bool(7),
-  importedSalt: wire.text(8),
-  isInvited: wire.optionalBool(9),
-});
+export const userCodec: wire.MessageCodec<User> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<User> = {
+      name: '',
+      uid: '',
+      passwordHash: '',
+      tokenSettings: undefined,
+      legacyFieldNames: [],
+      hasImportedPassword: false,
+      importedSalt: '',
+      isInvited: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.uid = reader.readText(); break;
+        case 3: value.passwordHash = reader.readText(); break;
+        case 4: value.tokenSettings = reader.readMessage(storedTokenSettingsCodec); break;
+        case 5: reader.readRepeatedText(value.legacyFieldNames); break;
+        case 7: value.hasImportedPassword = reader.readBool(); break;
+        case 8: value.importedSalt = reader.readText(); break;
+        case 9: value.isInvited = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.uid);
+    writer.writeText(3, value.passwordHash);
+    writer.writeMessage(4, value.tokenSettings, storedTokenSettingsCodec);
+    writer.writeRepeatedText(5, value.legacyFieldNames);
+    writer.writeBool(7, value.hasImportedPassword);
+    writer.writeText(8, value.importedSalt);
+    writer.writeOptionalBool(9, value.isInvited);
+  },
+);
 
 export interface UserRemoved {
   readonly name: string;
 }
-export const userRemovedCodec: wire.MessageCodec<UserRemoved> = wire.message({
-  name: wire.text(1),
-});
+export const userRemovedCodec: wire.MessageCodec<UserRemoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UserRemoved> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Resets a user's count of failed logins, for example after a successful login. */
 export interface FailuresReset {
   readonly name: string;
 }
-export const failuresResetCodec: wire.MessageCodec<FailuresReset> = wire.message({
-  name: wire.text(1),
-});
+export const failuresResetCodec: wire.MessageCodec<FailuresReset> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<FailuresReset> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export type UserpassFact =
   | ({ readonly type: 'userStored' } & User)
   | ({ readonly type: 'userRemoved' } & UserRemoved)
   | ({ readonly type: 'loginFailed' } & FailedLogin)
   | ({ readonly type: 'failuresReset' } & FailuresReset);
-export const userpassFacts: wire.Codec<UserpassFact> = wire.createFactCodec({
+export const userpassFacts: wire.Codec<UserpassFact> = /* @__PURE__ */ wire.createFactCodec({
   userStored: [1, userCodec],
   userRemoved: [2, userRemovedCodec],
   loginFailed: [3, failedLoginCodec],

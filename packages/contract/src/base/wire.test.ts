@@ -229,6 +229,17 @@ describe('corrupt input', () => {
     expect(() => inner.decode(Buffer.from([0x1d, 1, 2, 3]))).toThrow('message is cut short');
   });
 
+  it('rejects a field that extends beyond its embedded message', () => {
+    const outer = message({ child: embed(1, inner), name: text(2) });
+    for (const cut of [
+      [0x0a, 2],
+      [0x10, 0x80],
+      [0x1d, 1],
+      [0x18, 0x80],
+    ])
+      expect(() => outer.decode(Buffer.from([0x0a, 2, ...cut, 0x12, 3, 97, 98, 99]))).toThrow('message is cut short');
+  });
+
   it('rejects invalid UTF-8', () => {
     const codec = message({ name: text(1) });
     for (const bad of [[0xff], [0xc3], [0xed, 0xa0, 0x80], [0xc0, 0xaf], [0xf4, 0x90, 0x80, 0x80]]) {

@@ -1,5 +1,6 @@
-// Protobuf (proto3) codecs, each declared as a map from property names to fields. Codecs for stored data are generated
-// from .proto files.
+// Protobuf (proto3) codecs. `WireWriter` and `WireReader` implement each kind of field. The codecs for stored data are
+// generated from .proto files, and call those methods directly, so that V8 optimizes each message separately. Other
+// codecs are declared as a map from property names to fields, and `message` interprets that map.
 import { Secret } from '../secret.ts';
 
 /** A protobuf field: its number and its encoding. */
@@ -14,7 +15,7 @@ export interface Field<T> {
    * Decodes one occurrence of the field and returns the field's value. A repeated field appends the decoded element to
    * `before`.
    */
-  readonly read: (reader: WireReader, wireType: number, before: T) => T;
+  readonly read: (reader: WireReader, before: T) => T;
 }
 
 /** A message definition that maps property names to protobuf fields. */
@@ -40,16 +41,32 @@ export class WireError extends Error {}
 export class UnknownFactError extends WireError {}
 
 const depthMax = 32;
+/** Size of a writer's first buffer, which suffices for most records. */
+const initialBufferBytes = 256;
 
-/** Writes protobuf primitives to a growing buffer. */
+/** The default value of a `bytes` field. */
+export const noBytes: Uint8Array = new Uint8Array(0);
+
+/** Returns the default value of a secret field. Each message needs its own, because a secret can be wiped. */
+export function createEmptySecret(): Secret {
+  return new Secret(Buffer.alloc(0));
+}
+
+/**
+ * Writes protobuf primitives and fields to a growing buffer. The `write` methods take a field's number, and write
+ * nothing for the proto3 default. Repeated numbers are not packed; proto3 parsers must accept both forms.
+ */
 export class WireWriter {
-  #buffer = Buffer.allocUnsafe(256);
+  #buffer = Buffer.allocUnsafe(initialBufferBytes);
   #offset = 0;
 
   #reserve(bytes: number): void {
-    if (this.#offset + bytes <= this.#buffer.length) return;
+    if (this.#offset + bytes > this.#buffer.length) this.#grow(bytes);
+  }
+
+  #grow(bytes: number): void {
     const larger = Buffer.allocUnsafe(this.#buffer.length + this.#offset + bytes);
-    this.#buffer.copy(larger, 0, 0, this.#offset);
+    larger.set(this.#buffer);
     this.#buffer = larger;
   }
 
@@ -67,12 +84,13 @@ export class WireWriter {
   }
 
   #writeVarint(n: number): void {
+    const buffer = this.#buffer;
+    let offset = this.#offset;
     let rest = n;
-    while (rest > 0x7f) {
-      this.#buffer[this.#offset++] = (rest % 0x80) | 0x80;
-      rest = Math.floor(rest / 0x80);
-    }
-    this.#buffer[this.#offset++] = rest;
+    // `&` keeps the low bits of any safe integer, and is faster than `%` of a floating-point number.
+    for (; rest > 0x7f; rest = Math.floor(rest / 0x80)) buffer[offset++] = (rest & 0x7f) | 0x80;
+    buffer[offset++] = rest;
+    this.#offset = offset;
   }
 
   bytes(value: Uint8Array): void {
@@ -122,41 +140,144 @@ export class WireWriter {
     this.#offset += length;
   }
 
+  #writeTag(number: number, wireType: 0 | 2): void {
+    this.#reserve(5);
+    this.#writeVarint(number * 8 + wireType);
+  }
+
+  writeUint(number: number, value: number): void {
+    if (value === 0) return;
+    this.#writeTag(number, 0);
+    this.varint(value);
+  }
+
+  writeOptionalUint(number: number, value: number | undefined): void {
+    if (value === undefined) return;
+    this.#writeTag(number, 0);
+    this.varint(value);
+  }
+
+  writeRepeatedUint(number: number, values: readonly number[]): void {
+    for (const value of values) this.writeOptionalUint(number, value);
+  }
+
+  writeInt64(number: number, value: bigint): void {
+    if (value === 0n) return;
+    this.#writeTag(number, 0);
+    this.int64(value);
+  }
+
+  writeBool(number: number, value: boolean): void {
+    if (value) this.writeOptionalBool(number, value);
+  }
+
+  writeOptionalBool(number: number, value: boolean | undefined): void {
+    if (value === undefined) return;
+    this.#writeTag(number, 0);
+    this.varint(value ? 1 : 0);
+  }
+
+  writeText(number: number, value: string): void {
+    if (value.length > 0) this.writeOptionalText(number, value);
+  }
+
+  writeOptionalText(number: number, value: string | undefined): void {
+    if (value === undefined) return;
+    this.#writeTag(number, 2);
+    this.string(value);
+  }
+
+  writeRepeatedText(number: number, values: readonly string[]): void {
+    for (const value of values) this.writeOptionalText(number, value);
+  }
+
+  writeBytes(number: number, value: Uint8Array): void {
+    if (value.length > 0) this.writeOptionalBytes(number, value);
+  }
+
+  writeOptionalBytes(number: number, value: Uint8Array | undefined): void {
+    if (value === undefined) return;
+    this.#writeTag(number, 2);
+    this.bytes(value);
+  }
+
+  writeRepeatedBytes(number: number, values: readonly Uint8Array[]): void {
+    for (const value of values) this.writeOptionalBytes(number, value);
+  }
+
+  writeSecret(number: number, value: Secret): void {
+    this.writeBytes(number, value.reveal());
+  }
+
+  writeMessage<T>(number: number, value: T | undefined, codec: Pick<MessageCodec<T>, 'write'>): void {
+    if (value === undefined) return;
+    this.#writeTag(number, 2);
+    this.embed(codec, value);
+  }
+
+  writeRepeatedMessage<T>(number: number, values: readonly T[], codec: Pick<MessageCodec<T>, 'write'>): void {
+    for (const value of values) this.writeMessage(number, value, codec);
+  }
+
+  /** Returns the bytes that were written. The writer must not be used afterwards. */
   finish(): Buffer {
-    const encoded = Buffer.allocUnsafe(this.#offset);
-    this.#buffer.copy(encoded, 0, 0, this.#offset);
-    return encoded;
+    const written = this.#buffer.subarray(0, this.#offset);
+    // A small buffer is a part of Node.js's pool, so a copy would retain as much memory.
+    return this.#buffer.length <= Buffer.poolSize >>> 3 ? written : Buffer.from(written);
   }
 }
 
 const strictText = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Reads protobuf primitives. Throws {@link WireError} on malformed input. Returned bytes share the input's memory. */
+/**
+ * Reads protobuf primitives and fields. Each `read` method returns the value of the field that `nextField` has started.
+ * Throws {@link WireError} on malformed input. Returned bytes share the input's memory.
+ */
 export class WireReader {
   readonly #bytes: Uint8Array;
   #offset = 0;
-  readonly depth: number;
+  /** The end of the innermost message that is being read. */
+  #end: number;
+  #depth = 0;
+  /** The number and wire type of the current field. */
+  #number = 0;
+  #wireType = 0;
 
-  constructor(bytes: Uint8Array, depth = 0) {
-    if (depth > depthMax) throw new WireError('message is nested too deeply');
+  constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
-    this.depth = depth;
+    this.#end = bytes.length;
   }
 
   get isAtEnd(): boolean {
-    return this.#offset >= this.#bytes.length;
+    return this.#offset >= this.#end;
+  }
+
+  /** The position of the next byte in the input. */
+  get offset(): number {
+    return this.#offset;
+  }
+
+  #readByte(): number {
+    const byte = this.#offset < this.#end ? this.#bytes[this.#offset++] : undefined;
+    if (byte === undefined) throw new WireError('message is cut short');
+    return byte;
   }
 
   varint(): number {
-    let value = 0;
-    let scale = 1;
-    for (let i = 0; i < 10; i++) {
-      const byte = this.#bytes[this.#offset++];
-      if (byte === undefined) throw new WireError('message is cut short');
+    const first = this.#readByte();
+    return first < 0x80 ? first : this.#readLongVarint(first);
+  }
+
+  #readLongVarint(first: number): number {
+    let value = first & 0x7f;
+    let scale = 0x80;
+    for (let i = 1; i < 10; i++) {
+      const byte = this.#readByte();
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
-        if (!Number.isSafeInteger(value)) throw new WireError('integer is larger than 2^53-1');
-        return value;
+        if (value > Number.MAX_SAFE_INTEGER) throw new WireError('integer is larger than 2^53-1');
+        // V8 stores a small integer in the object, and allocates any other number.
+        return value < 2 ** 30 ? value | 0 : value;
       }
       scale *= 0x80;
     }
@@ -173,11 +294,7 @@ export class WireReader {
 
   /** Skips a varint of up to 64 bits. An unknown field may exceed the safe integer range. */
   #skipVarint(): void {
-    for (let i = 0; i < 10; i++) {
-      const byte = this.#bytes[this.#offset++];
-      if (byte === undefined) throw new WireError('message is cut short');
-      if (byte < 0x80) return;
-    }
+    for (let i = 0; i < 10; i++) if (this.#readByte() < 0x80) return;
     throw new WireError('integer has more than ten bytes');
   }
 
@@ -190,7 +307,7 @@ export class WireReader {
   #skipDelimited(): number {
     const length = this.varint();
     const start = this.#offset;
-    if (start + length > this.#bytes.length) throw new WireError('message is cut short');
+    if (start + length > this.#end) throw new WireError('message is cut short');
     this.#offset += length;
     return start;
   }
@@ -213,170 +330,277 @@ export class WireReader {
     else if (wireType === 2) this.#skipDelimited();
     else if (wireType === 1 || wireType === 5) {
       this.#offset += wireType === 1 ? 8 : 4;
-      if (this.#offset > this.#bytes.length) throw new WireError('message is cut short');
+      if (this.#offset > this.#end) throw new WireError('message is cut short');
     } else throw new WireError(`unknown wire type ${wireType}`);
+  }
+
+  /** Reads a length-prefixed message. */
+  embed<T>(codec: Pick<MessageCodec<T>, 'read'>): T {
+    const outerEnd = this.#enterDelimited();
+    if (++this.#depth > depthMax) throw new WireError('message is nested too deeply');
+    const value = codec.read(this);
+    this.#depth--;
+    this.#end = outerEnd;
+    return value;
+  }
+
+  /** Limits the reader to a length-delimited value, and returns the earlier limit. */
+  #enterDelimited(): number {
+    const outerEnd = this.#end;
+    const start = this.#skipDelimited();
+    this.#end = this.#offset;
+    this.#offset = start;
+    return outerEnd;
+  }
+
+  /** Reads a tag, and returns the field's number. */
+  nextField(): number {
+    const tag = this.varint();
+    this.#wireType = tag & 7;
+    this.#number = tag < 2 ** 30 ? tag >> 3 : Math.floor(tag / 8);
+    return this.#number;
+  }
+
+  skipField(): void {
+    this.skip(this.#wireType);
+  }
+
+  #requireWireType(expected: 0 | 2): void {
+    if (this.#wireType !== expected)
+      throw new WireError(`field ${this.#number} has wire type ${this.#wireType}, not ${expected}`);
+  }
+
+  readUint(): number {
+    this.#requireWireType(0);
+    return this.varint();
+  }
+
+  readInt64(): bigint {
+    this.#requireWireType(0);
+    return this.int64();
+  }
+
+  readBool(): boolean {
+    return this.readUint() !== 0;
+  }
+
+  readText(): string {
+    this.#requireWireType(2);
+    return this.string();
+  }
+
+  readBytes(): Uint8Array {
+    this.#requireWireType(2);
+    return this.bytes();
+  }
+
+  readSecret(): Secret {
+    return new Secret(Buffer.from(this.readBytes()));
+  }
+
+  readMessage<T>(codec: Pick<MessageCodec<T>, 'read'>): T {
+    this.#requireWireType(2);
+    return this.embed(codec);
+  }
+
+  /** Appends one number to `values`, or several in the packed form that other protobuf encoders produce. */
+  readRepeatedUint(values: readonly number[]): readonly number[] {
+    if (this.#wireType !== 2) return append(values, this.readUint());
+    const outerEnd = this.#enterDelimited();
+    while (!this.isAtEnd) append(values, this.varint());
+    this.#end = outerEnd;
+    return values;
+  }
+
+  readRepeatedText(values: readonly string[]): readonly string[] {
+    return append(values, this.readText());
+  }
+
+  readRepeatedBytes(values: readonly Uint8Array[]): readonly Uint8Array[] {
+    return append(values, this.readBytes());
+  }
+
+  readRepeatedMessage<T>(values: readonly T[], codec: Pick<MessageCodec<T>, 'read'>): readonly T[] {
+    return append(values, this.readMessage(codec));
   }
 }
 
-interface Scalar<T> {
-  readonly wireType: 0 | 2;
-  readonly empty: T;
-  readonly isEmpty: (value: T) => boolean;
-  readonly write: (writer: WireWriter, value: T) => void;
-  readonly read: (reader: WireReader) => T;
-}
-
-const uintScalar: Scalar<number> = {
-  wireType: 0,
-  empty: 0,
-  isEmpty: (v) => v === 0,
-  write: (writer, v) => writer.varint(v),
-  read: (reader) => reader.varint(),
-};
-const int64Scalar: Scalar<bigint> = {
-  wireType: 0,
-  empty: 0n,
-  isEmpty: (v) => v === 0n,
-  write: (writer, v) => writer.int64(v),
-  read: (reader) => reader.int64(),
-};
-const boolScalar: Scalar<boolean> = {
-  wireType: 0,
-  empty: false,
-  isEmpty: (v) => !v,
-  write: (writer, v) => writer.varint(v ? 1 : 0),
-  read: (reader) => reader.varint() !== 0,
-};
-const textScalar: Scalar<string> = {
-  wireType: 2,
-  empty: '',
-  isEmpty: (v) => v.length === 0,
-  write: (writer, v) => writer.string(v),
-  read: (reader) => reader.string(),
-};
-const noBytes: Uint8Array = new Uint8Array(0);
-const bytesScalar: Scalar<Uint8Array> = {
-  wireType: 2,
-  empty: noBytes,
-  isEmpty: (v) => v.length === 0,
-  write: (writer, v) => writer.bytes(v),
-  read: (reader) => reader.bytes(),
-};
-
-function embedScalar<T>(codec: MessageCodec<T>): Scalar<T> {
-  return {
-    wireType: 2,
-    empty: codec.initial,
-    isEmpty: () => false,
-    write: (writer, v) => writer.embed(codec, v),
-    read: (reader) => codec.read(new WireReader(reader.bytes(), reader.depth + 1)),
-  };
-}
-
-const tag = (number: number, wireType: number): number => number * 8 + wireType;
-
-function checkType(number: number, expected: number, wireType: number): void {
-  if (expected !== wireType) throw new WireError(`field ${number} has wire type ${wireType}, not ${expected}`);
-}
-
-function createSingularField<T>(number: number, scalar: Scalar<T>): Field<T> {
-  return {
-    number,
-    wireType: scalar.wireType,
-    isRepeated: false,
-    initial: () => scalar.empty,
-    write: (writer, value) => {
-      if (scalar.isEmpty(value)) return;
-      writer.varint(tag(number, scalar.wireType));
-      scalar.write(writer, value);
-    },
-    read: (reader, wireType) => {
-      checkType(number, scalar.wireType, wireType);
-      return scalar.read(reader);
-    },
-  };
-}
-
-function createOptionalField<T>(number: number, scalar: Scalar<T>): Field<T | undefined> {
-  return {
-    number,
-    wireType: scalar.wireType,
-    isRepeated: false,
-    initial: () => undefined,
-    write: (writer, value) => {
-      if (value === undefined) return;
-      writer.varint(tag(number, scalar.wireType));
-      scalar.write(writer, value);
-    },
-    read: (reader, wireType) => {
-      checkType(number, scalar.wireType, wireType);
-      return scalar.read(reader);
-    },
-  };
-}
-
-function createRepeatedField<T>(number: number, scalar: Scalar<T>): Field<readonly T[]> {
-  return {
-    number,
-    wireType: scalar.wireType,
-    isRepeated: true,
-    initial: () => [],
-    // Write each element with its own tag instead of using the packed encoding. Proto3 parsers must accept both forms.
-    write: (writer, values) => {
-      for (const value of values) {
-        writer.varint(tag(number, scalar.wireType));
-        scalar.write(writer, value);
-      }
-    },
-    read: (reader, wireType, before) => {
-      // Mutating `before` is safe, because `initial` creates a new array for each decode.
-      const values = before as T[];
-      if (scalar.wireType === 0 && wireType === 2) {
-        // Also accept repeated numbers in packed form, which other protobuf encoders produce.
-        const packed = new WireReader(reader.bytes(), reader.depth);
-        while (!packed.isAtEnd) values.push(scalar.read(packed));
-        return values;
-      }
-      checkType(number, scalar.wireType, wireType);
-      values.push(scalar.read(reader));
-      return values;
-    },
-  };
+/** Changes the array of a repeated field. That is safe, because each decode creates its own arrays. */
+function append<T>(values: readonly T[], value: T): readonly T[] {
+  (values as T[]).push(value);
+  return values;
 }
 
 /** Declares a uint64, uint32 or enum field. Values must be safe integers. */
-export const uint = (number: number): Field<number> => createSingularField(number, uintScalar);
+export function uint(number: number): Field<number> {
+  return {
+    number,
+    wireType: 0,
+    isRepeated: false,
+    initial: () => 0,
+    write: (writer, value) => writer.writeUint(number, value),
+    read: (reader) => reader.readUint(),
+  };
+}
+
 /** Declares an int64 or int32 field, which may be negative or exceed the safe integers. */
-export const int64 = (number: number): Field<bigint> => createSingularField(number, int64Scalar);
+export function int64(number: number): Field<bigint> {
+  return {
+    number,
+    wireType: 0,
+    isRepeated: false,
+    initial: () => 0n,
+    write: (writer, value) => writer.writeInt64(number, value),
+    read: (reader) => reader.readInt64(),
+  };
+}
+
 /** Declares a protobuf `bool` field. */
-export const bool = (number: number): Field<boolean> => createSingularField(number, boolScalar);
+export function bool(number: number): Field<boolean> {
+  return {
+    number,
+    wireType: 0,
+    isRepeated: false,
+    initial: () => false,
+    write: (writer, value) => writer.writeBool(number, value),
+    read: (reader) => reader.readBool(),
+  };
+}
+
 /** Declares a protobuf `string` field. Decoding rejects invalid UTF-8. */
-export const text = (number: number): Field<string> => createSingularField(number, textScalar);
+export function text(number: number): Field<string> {
+  return {
+    number,
+    wireType: 2,
+    isRepeated: false,
+    initial: () => '',
+    write: (writer, value) => writer.writeText(number, value),
+    read: (reader) => reader.readText(),
+  };
+}
+
 /** Declares a protobuf `bytes` field. Decoded values share the input's memory. */
-export const bytes = (number: number): Field<Uint8Array> => createSingularField(number, bytesScalar);
+export function bytes(number: number): Field<Uint8Array> {
+  return {
+    number,
+    wireType: 2,
+    isRepeated: false,
+    initial: () => noBytes,
+    write: (writer, value) => writer.writeBytes(number, value),
+    read: (reader) => reader.readBytes(),
+  };
+}
+
 /** Declares a proto3 `optional` integer field, which distinguishes undefined from 0. */
-export const optionalUint = (number: number): Field<number | undefined> => createOptionalField(number, uintScalar);
-export const optionalBool = (number: number): Field<boolean | undefined> => createOptionalField(number, boolScalar);
-export const optionalText = (number: number): Field<string | undefined> => createOptionalField(number, textScalar);
-export const optionalBytes = (number: number): Field<Uint8Array | undefined> =>
-  createOptionalField(number, bytesScalar);
+export function optionalUint(number: number): Field<number | undefined> {
+  return {
+    number,
+    wireType: 0,
+    isRepeated: false,
+    initial: () => undefined,
+    write: (writer, value) => writer.writeOptionalUint(number, value),
+    read: (reader) => reader.readUint(),
+  };
+}
+
+export function optionalBool(number: number): Field<boolean | undefined> {
+  return {
+    number,
+    wireType: 0,
+    isRepeated: false,
+    initial: () => undefined,
+    write: (writer, value) => writer.writeOptionalBool(number, value),
+    read: (reader) => reader.readBool(),
+  };
+}
+
+export function optionalText(number: number): Field<string | undefined> {
+  return {
+    number,
+    wireType: 2,
+    isRepeated: false,
+    initial: () => undefined,
+    write: (writer, value) => writer.writeOptionalText(number, value),
+    read: (reader) => reader.readText(),
+  };
+}
+
+export function optionalBytes(number: number): Field<Uint8Array | undefined> {
+  return {
+    number,
+    wireType: 2,
+    isRepeated: false,
+    initial: () => undefined,
+    write: (writer, value) => writer.writeOptionalBytes(number, value),
+    read: (reader) => reader.readBytes(),
+  };
+}
+
 /** Declares an embedded message field, which decodes to undefined if absent. */
-export const embed = <T>(number: number, codec: MessageCodec<T>): Field<T | undefined> =>
-  createOptionalField(number, embedScalar(codec));
-export const repeatedText = (number: number): Field<readonly string[]> => createRepeatedField(number, textScalar);
-export const repeatedBytes = (number: number): Field<readonly Uint8Array[]> => createRepeatedField(number, bytesScalar);
-export const repeatedUint = (number: number): Field<readonly number[]> => createRepeatedField(number, uintScalar);
-export const repeatedEmbed = <T>(number: number, codec: MessageCodec<T>): Field<readonly T[]> =>
-  createRepeatedField(number, embedScalar(codec));
+export function embed<T>(number: number, codec: MessageCodec<T>): Field<T | undefined> {
+  return {
+    number,
+    wireType: 2,
+    isRepeated: false,
+    initial: () => undefined,
+    write: (writer, value) => writer.writeMessage(number, value, codec),
+    read: (reader) => reader.readMessage(codec),
+  };
+}
+
+export function repeatedText(number: number): Field<readonly string[]> {
+  return {
+    number,
+    wireType: 2,
+    isRepeated: true,
+    initial: () => [],
+    write: (writer, value) => writer.writeRepeatedText(number, value),
+    read: (reader, before) => reader.readRepeatedText(before),
+  };
+}
+
+export function repeatedBytes(number: number): Field<readonly Uint8Array[]> {
+  return {
+    number,
+    wireType: 2,
+    isRepeated: true,
+    initial: () => [],
+    write: (writer, value) => writer.writeRepeatedBytes(number, value),
+    read: (reader, before) => reader.readRepeatedBytes(before),
+  };
+}
+
+export function repeatedUint(number: number): Field<readonly number[]> {
+  return {
+    number,
+    wireType: 0,
+    isRepeated: true,
+    initial: () => [],
+    write: (writer, value) => writer.writeRepeatedUint(number, value),
+    read: (reader, before) => reader.readRepeatedUint(before),
+  };
+}
+
+export function repeatedEmbed<T>(number: number, codec: MessageCodec<T>): Field<readonly T[]> {
+  return {
+    number,
+    wireType: 2,
+    isRepeated: true,
+    initial: () => [],
+    write: (writer, value) => writer.writeRepeatedMessage(number, value, codec),
+    read: (reader, before) => reader.readRepeatedMessage(before, codec),
+  };
+}
 
 /** A `bytes` field that decodes to a `Secret`. In a proto, mark it with `[debug_redact = true]`. */
 export function secretBytes(number: number): Field<Secret> {
-  const plain = bytes(number);
   return {
-    ...plain,
-    initial: () => new Secret(Buffer.alloc(0)),
-    write: (writer, value) => plain.write(writer, value.reveal()),
-    read: (reader, wireType, before) => new Secret(Buffer.from(plain.read(reader, wireType, before.reveal()))),
+    number,
+    wireType: 2,
+    isRepeated: false,
+    initial: createEmptySecret,
+    write: (writer, value) => writer.writeSecret(number, value),
+    read: (reader) => reader.readSecret(),
   };
 }
 
@@ -385,6 +609,39 @@ export interface MessageCodec<T> extends Codec<T> {
   readonly initial: T;
   readonly read: (reader: WireReader) => T;
   readonly write: (writer: WireWriter, value: T) => void;
+}
+
+/** A message while it is decoded. */
+export type Draft<T> = { -readonly [K in keyof T]: T[K] };
+
+/** Creates the codec of a message from its reader, which must read to the message's end, and its writer. */
+export function createMessageCodec<T>(read: MessageCodec<T>['read'], write: MessageCodec<T>['write']): MessageCodec<T> {
+  return new FunctionCodec(read, write);
+}
+
+class FunctionCodec<T> implements MessageCodec<T> {
+  readonly read: MessageCodec<T>['read'];
+  readonly write: MessageCodec<T>['write'];
+  #initial: T | undefined;
+
+  constructor(read: MessageCodec<T>['read'], write: MessageCodec<T>['write']) {
+    this.read = read;
+    this.write = write;
+  }
+
+  /** Built on first use, so that a program compiles only the readers that it needs. */
+  get initial(): T {
+    this.#initial ??= this.decode(noBytes);
+    return this.#initial;
+  }
+
+  readonly encode = (value: T): Buffer => {
+    const writer = new WireWriter();
+    this.write(writer, value);
+    return writer.finish();
+  };
+
+  readonly decode = (input: Uint8Array): T => this.read(new WireReader(input));
 }
 
 /**
@@ -416,13 +673,11 @@ export function message<S extends MessageShape>(shape: S): MessageCodec<MessageV
   const read = (reader: WireReader): MessageValues<S> => {
     const value = createDefault();
     while (!reader.isAtEnd) {
-      const key = reader.varint();
-      const wireType = key % 8;
-      const at = byNumber.get(Math.floor(key / 8));
+      const at = byNumber.get(reader.nextField());
       const field = at === undefined ? undefined : fields[at];
       const name = at === undefined ? undefined : names[at];
-      if (field === undefined || name === undefined) reader.skip(wireType);
-      else value[name] = field.read(reader, wireType, value[name]);
+      if (field === undefined || name === undefined) reader.skipField();
+      else value[name] = field.read(reader, value[name]);
     }
     return value as MessageValues<S>;
   };
@@ -432,17 +687,7 @@ export function message<S extends MessageShape>(shape: S): MessageCodec<MessageV
       if (name !== undefined) fields[at]?.write(writer, value[name as keyof S]);
     }
   };
-  return {
-    initial: createDefault() as MessageValues<S>,
-    encode: (value) => {
-      const writer = new WireWriter();
-      write(writer, value);
-      return writer.finish();
-    },
-    decode: (input) => read(new WireReader(input)),
-    read,
-    write,
-  };
+  return createMessageCodec(read, write);
 }
 
 type FactTable = { readonly [name: string]: readonly [number, MessageCodec<never> | AnyMessage] };
@@ -471,8 +716,7 @@ export function createFactCodec<const T extends FactTable>(table: T): Codec<Fact
       const row = table[fact.type];
       if (row === undefined) throw new WireError(`unknown fact ${fact.type}`);
       const writer = new WireWriter();
-      writer.varint(tag(row[0], 2));
-      writer.embed(row[1] as AnyMessage, fact);
+      writer.writeMessage(row[0], fact, row[1] as AnyMessage);
       return writer.finish();
     },
     decode: (input) => {
@@ -481,7 +725,7 @@ export function createFactCodec<const T extends FactTable>(table: T): Codec<Fact
       const name = names.get(Math.floor(key / 8));
       const row = name === undefined ? undefined : table[name];
       if (row === undefined || key % 8 !== 2) throw new UnknownFactError(`unknown fact number ${Math.floor(key / 8)}`);
-      const value = (row[1] as AnyMessage).read(new WireReader(reader.bytes(), 1));
+      const value = reader.embed(row[1] as AnyMessage);
       if (!reader.isAtEnd) throw new WireError('bytes follow the fact');
       value['type'] = name;
       return value;

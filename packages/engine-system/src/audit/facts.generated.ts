@@ -5,10 +5,25 @@ export interface DeviceOption {
   readonly key: string;
   readonly value: string;
 }
-export const deviceOptionCodec: wire.MessageCodec<DeviceOption> = wire.message({
-  key: wire.text(1),
-  value: wire.text(2),
-});
+export const deviceOptionCodec: wire.MessageCodec<DeviceOption> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DeviceOption> = {
+      key: '',
+      value: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.value = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeText(2, value.value);
+  },
+);
 
 /** A device enabled through the API. Devices in a node's configuration are not recorded. */
 export interface DeviceRecord {
@@ -20,20 +35,54 @@ export interface DeviceRecord {
   readonly options: readonly DeviceOption[];
   readonly isLocal: boolean;
 }
-export const deviceRecordCodec: wire.MessageCodec<DeviceRecord> = wire.message({
-  name: wire.text(1),
-  kind: wire.text(2),
-  description: wire.text(3),
-  options: wire.repeatedEmbed(4, deviceOptionCodec),
-  isLocal: wire.bool(5),
-});
+export const deviceRecordCodec: wire.MessageCodec<DeviceRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DeviceRecord> = {
+      name: '',
+      kind: '',
+      description: '',
+      options: [],
+      isLocal: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.kind = reader.readText(); break;
+        case 3: value.description = reader.readText(); break;
+        case 4: reader.readRepeatedMessage(value.options, deviceOptionCodec); break;
+        case 5: value.isLocal = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.kind);
+    writer.writeText(3, value.description);
+    writer.writeRepeatedMessage(4, value.options, deviceOptionCodec);
+    writer.writeBool(5, value.isLocal);
+  },
+);
 
 export interface DeviceDisabled {
   readonly name: string;
 }
-export const deviceDisabledCodec: wire.MessageCodec<DeviceDisabled> = wire.message({
-  name: wire.text(1),
-});
+export const deviceDisabledCodec: wire.MessageCodec<DeviceDisabled> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DeviceDisabled> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /**
  * The head of an audit hash chain: the latest line that one audit device wrote on one node. The audit files must
@@ -50,24 +99,62 @@ export interface ChainHead {
   /** Name of the node. A node that rejoins with a new data directory keeps its name, but not its ID. */
   readonly nodeName: string;
 }
-export const chainHeadCodec: wire.MessageCodec<ChainHead> = wire.message({
-  device: wire.text(1),
-  run: wire.text(2),
-  sequence: wire.uint(3),
-  hash: wire.text(4),
-  timeMs: wire.uint(5),
-  nodeName: wire.text(6),
-});
+export const chainHeadCodec: wire.MessageCodec<ChainHead> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ChainHead> = {
+      device: '',
+      run: '',
+      sequence: 0,
+      hash: '',
+      timeMs: 0,
+      nodeName: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.device = reader.readText(); break;
+        case 2: value.run = reader.readText(); break;
+        case 3: value.sequence = reader.readUint(); break;
+        case 4: value.hash = reader.readText(); break;
+        case 5: value.timeMs = reader.readUint(); break;
+        case 6: value.nodeName = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.device);
+    writer.writeText(2, value.run);
+    writer.writeUint(3, value.sequence);
+    writer.writeText(4, value.hash);
+    writer.writeUint(5, value.timeMs);
+    writer.writeText(6, value.nodeName);
+  },
+);
 
 /** Records the head of the hash chain of each of a node's audit devices. */
 export interface ChainHeadsReported {
   readonly node: number;
   readonly heads: readonly ChainHead[];
 }
-export const chainHeadsReportedCodec: wire.MessageCodec<ChainHeadsReported> = wire.message({
-  node: wire.uint(1),
-  heads: wire.repeatedEmbed(2, chainHeadCodec),
-});
+export const chainHeadsReportedCodec: wire.MessageCodec<ChainHeadsReported> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ChainHeadsReported> = {
+      node: 0,
+      heads: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.node = reader.readUint(); break;
+        case 2: reader.readRepeatedMessage(value.heads, chainHeadCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.node);
+    writer.writeRepeatedMessage(2, value.heads, chainHeadCodec);
+  },
+);
 
 /** A request header that is included in audit lines. */
 export interface AuditHeaderConfig {
@@ -76,17 +163,45 @@ export interface AuditHeaderConfig {
   /** Whether the header's values are logged as HMACs. */
   readonly isHashed: boolean;
 }
-export const auditHeaderConfigCodec: wire.MessageCodec<AuditHeaderConfig> = wire.message({
-  name: wire.text(1),
-  isHashed: wire.bool(2),
-});
+export const auditHeaderConfigCodec: wire.MessageCodec<AuditHeaderConfig> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AuditHeaderConfig> = {
+      name: '',
+      isHashed: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.isHashed = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeBool(2, value.isHashed);
+  },
+);
 
 export interface AuditedHeaderDeleted {
   readonly name: string;
 }
-export const auditedHeaderDeletedCodec: wire.MessageCodec<AuditedHeaderDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const auditedHeaderDeletedCodec: wire.MessageCodec<AuditedHeaderDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<AuditedHeaderDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export type AuditFact =
   | ({ readonly type: 'deviceEnabled' } & DeviceRecord)
@@ -94,7 +209,7 @@ export type AuditFact =
   | ({ readonly type: 'chainHeadsReported' } & ChainHeadsReported)
   | ({ readonly type: 'auditedHeaderSet' } & AuditHeaderConfig)
   | ({ readonly type: 'auditedHeaderDeleted' } & AuditedHeaderDeleted);
-export const auditFacts: wire.Codec<AuditFact> = wire.createFactCodec({
+export const auditFacts: wire.Codec<AuditFact> = /* @__PURE__ */ wire.createFactCodec({
   deviceEnabled: [1, deviceRecordCodec],
   deviceDisabled: [2, deviceDisabledCodec],
   chainHeadsReported: [3, chainHeadsReportedCodec],
@@ -105,21 +220,60 @@ export const auditFacts: wire.Codec<AuditFact> = wire.createFactCodec({
 export interface StoredDevices {
   readonly devices: readonly DeviceRecord[];
 }
-export const storedDevicesCodec: wire.MessageCodec<StoredDevices> = wire.message({
-  devices: wire.repeatedEmbed(1, deviceRecordCodec),
-});
+export const storedDevicesCodec: wire.MessageCodec<StoredDevices> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredDevices> = {
+      devices: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.devices, deviceRecordCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.devices, deviceRecordCodec);
+  },
+);
 
 export interface StoredHeaders {
   readonly headers: readonly AuditHeaderConfig[];
 }
-export const storedHeadersCodec: wire.MessageCodec<StoredHeaders> = wire.message({
-  headers: wire.repeatedEmbed(1, auditHeaderConfigCodec),
-});
+export const storedHeadersCodec: wire.MessageCodec<StoredHeaders> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredHeaders> = {
+      headers: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.headers, auditHeaderConfigCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.headers, auditHeaderConfigCodec);
+  },
+);
 
 /** Heads of one node's audit hash chains, oldest first. */
 export interface StoredHeads {
   readonly heads: readonly ChainHead[];
 }
-export const storedHeadsCodec: wire.MessageCodec<StoredHeads> = wire.message({
-  heads: wire.repeatedEmbed(1, chainHeadCodec),
-});
+export const storedHeadsCodec: wire.MessageCodec<StoredHeads> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredHeads> = {
+      heads: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.heads, chainHeadCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.heads, chainHeadCodec);
+  },
+);

@@ -8,34 +8,79 @@ export interface ValueStored {
   /** JSON-encoded value. */
   readonly value: Uint8Array;
 }
-export const valueStoredCodec: wire.MessageCodec<ValueStored> = wire.message({
-  tokenId: wire.text(1),
-  path: wire.text(2),
-  value: wire.bytes(3),
-});
+export const valueStoredCodec: wire.MessageCodec<ValueStored> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ValueStored> = {
+      tokenId: '',
+      path: '',
+      value: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.tokenId = reader.readText(); break;
+        case 2: value.path = reader.readText(); break;
+        case 3: value.value = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.tokenId);
+    writer.writeText(2, value.path);
+    writer.writeBytes(3, value.value);
+  },
+);
 
 export interface ValueDeleted {
   readonly tokenId: string;
   readonly path: string;
 }
-export const valueDeletedCodec: wire.MessageCodec<ValueDeleted> = wire.message({
-  tokenId: wire.text(1),
-  path: wire.text(2),
-});
+export const valueDeletedCodec: wire.MessageCodec<ValueDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ValueDeleted> = {
+      tokenId: '',
+      path: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.tokenId = reader.readText(); break;
+        case 2: value.path = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.tokenId);
+    writer.writeText(2, value.path);
+  },
+);
 
 /** Deletes the cubbyhole entries of expired or revoked tokens. */
 export interface CubbyholesCleared {
   readonly keys: readonly string[];
 }
-export const cubbyholesClearedCodec: wire.MessageCodec<CubbyholesCleared> = wire.message({
-  keys: wire.repeatedText(1),
-});
+export const cubbyholesClearedCodec: wire.MessageCodec<CubbyholesCleared> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CubbyholesCleared> = {
+      keys: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.keys); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.keys);
+  },
+);
 
 export type CubbyholeFact =
   | ({ readonly type: 'valueStored' } & ValueStored)
   | ({ readonly type: 'valueDeleted' } & ValueDeleted)
   | ({ readonly type: 'cubbyholesCleared' } & CubbyholesCleared);
-export const cubbyholeFacts: wire.Codec<CubbyholeFact> = wire.createFactCodec({
+export const cubbyholeFacts: wire.Codec<CubbyholeFact> = /* @__PURE__ */ wire.createFactCodec({
   valueStored: [1, valueStoredCodec],
   valueDeleted: [2, valueDeletedCodec],
   cubbyholesCleared: [3, cubbyholesClearedCodec],

@@ -16,18 +16,50 @@ export interface SourceVault {
   /** Whether this cluster accepts tokens issued by the source Vault. */
   readonly isTrusted: boolean;
 }
-export const sourceVaultCodec: wire.MessageCodec<SourceVault> = wire.message({
-  address: wire.text(1),
-  ca: wire.text(2),
-  token: wire.text(3),
-  timeoutSeconds: wire.uint(4),
-  isTrusted: wire.bool(5),
-});
+export const sourceVaultCodec: wire.MessageCodec<SourceVault> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SourceVault> = {
+      address: '',
+      ca: '',
+      token: '',
+      timeoutSeconds: 0,
+      isTrusted: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.address = reader.readText(); break;
+        case 2: value.ca = reader.readText(); break;
+        case 3: value.token = reader.readText(); break;
+        case 4: value.timeoutSeconds = reader.readUint(); break;
+        case 5: value.isTrusted = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.address);
+    writer.writeText(2, value.ca);
+    writer.writeText(3, value.token);
+    writer.writeUint(4, value.timeoutSeconds);
+    writer.writeBool(5, value.isTrusted);
+  },
+);
 
 export interface SourceVaultRemoved {
 }
-export const sourceVaultRemovedCodec: wire.MessageCodec<SourceVaultRemoved> = wire.message({
-});
+export const sourceVaultRemovedCodec: wire.MessageCodec<SourceVaultRemoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SourceVaultRemoved> = {
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        default: reader.skipField();
+      }
+    return value;
+  },
+  () => {
+  },
+);
 
 export interface ForwardedMount {
   /** Mount path with a trailing slash. */
@@ -37,28 +69,73 @@ export interface ForwardedMount {
   /** Time at which forwarding of writes resumes automatically, or 0 for no deadline. */
   readonly heldUntilMs: number;
 }
-export const forwardedMountCodec: wire.MessageCodec<ForwardedMount> = wire.message({
-  path: wire.text(1),
-  isHeld: wire.bool(2),
-  heldUntilMs: wire.uint(3),
-});
+export const forwardedMountCodec: wire.MessageCodec<ForwardedMount> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ForwardedMount> = {
+      path: '',
+      isHeld: false,
+      heldUntilMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: value.isHeld = reader.readBool(); break;
+        case 3: value.heldUntilMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeBool(2, value.isHeld);
+    writer.writeUint(3, value.heldUntilMs);
+  },
+);
 
 /** Stops forwarding a mount's requests to the source Vault. This cluster serves the mount from now on. */
 export interface MountMoved {
   readonly path: string;
 }
-export const mountMovedCodec: wire.MessageCodec<MountMoved> = wire.message({
-  path: wire.text(1),
-});
+export const mountMovedCodec: wire.MessageCodec<MountMoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountMoved> = {
+      path: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+  },
+);
 
 export interface JournalStarted {
   readonly mount: string;
   readonly id: string;
 }
-export const journalStartedCodec: wire.MessageCodec<JournalStarted> = wire.message({
-  mount: wire.text(1),
-  id: wire.text(2),
-});
+export const journalStartedCodec: wire.MessageCodec<JournalStarted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<JournalStarted> = {
+      mount: '',
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        case 2: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+    writer.writeText(2, value.id);
+  },
+);
 
 /** Records a write that was forwarded to the source Vault during a migration. Logged after that Vault responds. */
 export interface WriteJournaled {
@@ -66,17 +143,45 @@ export interface WriteJournaled {
   /** Path relative to the mount. */
   readonly path: string;
 }
-export const writeJournaledCodec: wire.MessageCodec<WriteJournaled> = wire.message({
-  mount: wire.text(1),
-  path: wire.text(2),
-});
+export const writeJournaledCodec: wire.MessageCodec<WriteJournaled> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<WriteJournaled> = {
+      mount: '',
+      path: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        case 2: value.path = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+    writer.writeText(2, value.path);
+  },
+);
 
 export interface JournalEnded {
   readonly mount: string;
 }
-export const journalEndedCodec: wire.MessageCodec<JournalEnded> = wire.message({
-  mount: wire.text(1),
-});
+export const journalEndedCodec: wire.MessageCodec<JournalEnded> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<JournalEnded> = {
+      mount: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+  },
+);
 
 /** The latest use of the source Vault for one kind and target. */
 export interface SourceVaultUse {
@@ -94,13 +199,34 @@ export interface SourceVaultUse {
   readonly remoteAddress: string;
   readonly timeMs: number;
 }
-export const sourceVaultUseCodec: wire.MessageCodec<SourceVaultUse> = wire.message({
-  kind: wire.text(1),
-  mount: wire.text(2),
-  operation: wire.text(3),
-  remoteAddress: wire.text(4),
-  timeMs: wire.uint(5),
-});
+export const sourceVaultUseCodec: wire.MessageCodec<SourceVaultUse> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<SourceVaultUse> = {
+      kind: '',
+      mount: '',
+      operation: '',
+      remoteAddress: '',
+      timeMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.kind = reader.readText(); break;
+        case 2: value.mount = reader.readText(); break;
+        case 3: value.operation = reader.readText(); break;
+        case 4: value.remoteAddress = reader.readText(); break;
+        case 5: value.timeMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.kind);
+    writer.writeText(2, value.mount);
+    writer.writeText(3, value.operation);
+    writer.writeText(4, value.remoteAddress);
+    writer.writeUint(5, value.timeMs);
+  },
+);
 
 /** Sets the migration state of mounts. The state outlasts the configuration of the source Vault. */
 export interface MountStateSet {
@@ -109,10 +235,25 @@ export interface MountStateSet {
   /** "switched", "reverted", or empty to remove the state. */
   readonly state: string;
 }
-export const mountStateSetCodec: wire.MessageCodec<MountStateSet> = wire.message({
-  paths: wire.repeatedText(1),
-  state: wire.text(2),
-});
+export const mountStateSetCodec: wire.MessageCodec<MountStateSet> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountStateSet> = {
+      paths: [],
+      state: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.paths); break;
+        case 2: value.state = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.paths);
+    writer.writeText(2, value.state);
+  },
+);
 
 export type ForwardingFact =
   | ({ readonly type: 'sourceVaultConfigured' } & SourceVault)
@@ -124,7 +265,7 @@ export type ForwardingFact =
   | ({ readonly type: 'journalEnded' } & JournalEnded)
   | ({ readonly type: 'sourceVaultUsed' } & SourceVaultUse)
   | ({ readonly type: 'mountStateSet' } & MountStateSet);
-export const forwardingFacts: wire.Codec<ForwardingFact> = wire.createFactCodec({
+export const forwardingFacts: wire.Codec<ForwardingFact> = /* @__PURE__ */ wire.createFactCodec({
   sourceVaultConfigured: [1, sourceVaultCodec],
   sourceVaultRemoved: [2, sourceVaultRemovedCodec],
   mountForwarded: [3, forwardedMountCodec],
@@ -139,16 +280,44 @@ export const forwardingFacts: wire.Codec<ForwardingFact> = wire.createFactCodec(
 export interface StoredMounts {
   readonly mounts: readonly ForwardedMount[];
 }
-export const storedMountsCodec: wire.MessageCodec<StoredMounts> = wire.message({
-  mounts: wire.repeatedEmbed(1, forwardedMountCodec),
-});
+export const storedMountsCodec: wire.MessageCodec<StoredMounts> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredMounts> = {
+      mounts: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.mounts, forwardedMountCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.mounts, forwardedMountCodec);
+  },
+);
 
 export interface StoredJournal {
   readonly id: string;
   /** Number of writes in the journal. */
   readonly count: number;
 }
-export const storedJournalCodec: wire.MessageCodec<StoredJournal> = wire.message({
-  id: wire.text(1),
-  count: wire.uint(2),
-});
+export const storedJournalCodec: wire.MessageCodec<StoredJournal> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredJournal> = {
+      id: '',
+      count: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.count = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeUint(2, value.count);
+  },
+);

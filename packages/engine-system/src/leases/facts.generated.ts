@@ -32,22 +32,61 @@ export interface Lease {
   /** The encoded `IssuedToken` of an owner that is a batch token, and so is not stored. Since fact version 15. */
   readonly batchToken: Uint8Array;
 }
-export const leaseCodec: wire.MessageCodec<Lease> = wire.message({
-  id: wire.text(1),
-  mount: wire.text(2),
-  tokenId: wire.text(3),
-  issuedMs: wire.uint(4),
-  expiresMs: wire.uint(5),
-  ttlSeconds: wire.uint(6),
-  maxTtlSeconds: wire.uint(7),
-  isRenewable: wire.bool(8),
-  payload: wire.bytes(9),
-  renewedMs: wire.uint(10),
-  isRevoking: wire.bool(11),
-  maxExpiresMs: wire.uint(12),
-  links: wire.repeatedEmbed(13, linkCodec),
-  batchToken: wire.bytes(14),
-});
+export const leaseCodec: wire.MessageCodec<Lease> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Lease> = {
+      id: '',
+      mount: '',
+      tokenId: '',
+      issuedMs: 0,
+      expiresMs: 0,
+      ttlSeconds: 0,
+      maxTtlSeconds: 0,
+      isRenewable: false,
+      payload: wire.noBytes,
+      renewedMs: 0,
+      isRevoking: false,
+      maxExpiresMs: 0,
+      links: [],
+      batchToken: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.mount = reader.readText(); break;
+        case 3: value.tokenId = reader.readText(); break;
+        case 4: value.issuedMs = reader.readUint(); break;
+        case 5: value.expiresMs = reader.readUint(); break;
+        case 6: value.ttlSeconds = reader.readUint(); break;
+        case 7: value.maxTtlSeconds = reader.readUint(); break;
+        case 8: value.isRenewable = reader.readBool(); break;
+        case 9: value.payload = reader.readBytes(); break;
+        case 10: value.renewedMs = reader.readUint(); break;
+        case 11: value.isRevoking = reader.readBool(); break;
+        case 12: value.maxExpiresMs = reader.readUint(); break;
+        case 13: reader.readRepeatedMessage(value.links, linkCodec); break;
+        case 14: value.batchToken = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.mount);
+    writer.writeText(3, value.tokenId);
+    writer.writeUint(4, value.issuedMs);
+    writer.writeUint(5, value.expiresMs);
+    writer.writeUint(6, value.ttlSeconds);
+    writer.writeUint(7, value.maxTtlSeconds);
+    writer.writeBool(8, value.isRenewable);
+    writer.writeBytes(9, value.payload);
+    writer.writeUint(10, value.renewedMs);
+    writer.writeBool(11, value.isRevoking);
+    writer.writeUint(12, value.maxExpiresMs);
+    writer.writeRepeatedMessage(13, value.links, linkCodec);
+    writer.writeBytes(14, value.batchToken);
+  },
+);
 
 export interface LeaseRenewed {
   readonly id: string;
@@ -55,28 +94,73 @@ export interface LeaseRenewed {
   readonly renewedMs: number;
   readonly payload: Uint8Array;
 }
-export const leaseRenewedCodec: wire.MessageCodec<LeaseRenewed> = wire.message({
-  id: wire.text(1),
-  expiresMs: wire.uint(2),
-  renewedMs: wire.uint(3),
-  payload: wire.bytes(4),
-});
+export const leaseRenewedCodec: wire.MessageCodec<LeaseRenewed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<LeaseRenewed> = {
+      id: '',
+      expiresMs: 0,
+      renewedMs: 0,
+      payload: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.expiresMs = reader.readUint(); break;
+        case 3: value.renewedMs = reader.readUint(); break;
+        case 4: value.payload = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeUint(2, value.expiresMs);
+    writer.writeUint(3, value.renewedMs);
+    writer.writeBytes(4, value.payload);
+  },
+);
 
 /** Schedules leases for immediate revocation. */
 export interface LeaseRevocationsStarted {
   readonly ids: readonly string[];
 }
-export const leaseRevocationsStartedCodec: wire.MessageCodec<LeaseRevocationsStarted> = wire.message({
-  ids: wire.repeatedText(1),
-});
+export const leaseRevocationsStartedCodec: wire.MessageCodec<LeaseRevocationsStarted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<LeaseRevocationsStarted> = {
+      ids: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.ids); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.ids);
+  },
+);
 
 /** Deletes leases that were revoked or removed by force, or whose namespace is deleted. */
 export interface LeasesDeleted {
   readonly ids: readonly string[];
 }
-export const leasesDeletedCodec: wire.MessageCodec<LeasesDeleted> = wire.message({
-  ids: wire.repeatedText(1),
-});
+export const leasesDeletedCodec: wire.MessageCodec<LeasesDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<LeasesDeleted> = {
+      ids: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.ids); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.ids);
+  },
+);
 
 export type LeaseFact =
   /**
@@ -87,7 +171,7 @@ export type LeaseFact =
   | ({ readonly type: 'leaseRenewed' } & LeaseRenewed)
   | ({ readonly type: 'leaseRevocationsStarted' } & LeaseRevocationsStarted)
   | ({ readonly type: 'leasesDeleted' } & LeasesDeleted);
-export const leaseFacts: wire.Codec<LeaseFact> = wire.createFactCodec({
+export const leaseFacts: wire.Codec<LeaseFact> = /* @__PURE__ */ wire.createFactCodec({
   leaseCreated: [1, leaseCodec],
   leaseRenewed: [2, leaseRenewedCodec],
   leaseRevocationsStarted: [3, leaseRevocationsStartedCodec],

@@ -5,10 +5,25 @@ export interface NamespaceMetadataEntry {
   readonly key: string;
   readonly value: string;
 }
-export const namespaceMetadataEntryCodec: wire.MessageCodec<NamespaceMetadataEntry> = wire.message({
-  key: wire.text(1),
-  value: wire.text(2),
-});
+export const namespaceMetadataEntryCodec: wire.MessageCodec<NamespaceMetadataEntry> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NamespaceMetadataEntry> = {
+      key: '',
+      value: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.value = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeText(2, value.value);
+  },
+);
 
 export interface NamespaceLock {
   /** SHA-256 of the unlock key. */
@@ -16,10 +31,25 @@ export interface NamespaceLock {
   /** The highest namespace whose policies allowed the lock. Unlocking without the key needs sudo there or above. */
   readonly lockedBy: string;
 }
-export const namespaceLockCodec: wire.MessageCodec<NamespaceLock> = wire.message({
-  keyHash: wire.bytes(1),
-  lockedBy: wire.text(2),
-});
+export const namespaceLockCodec: wire.MessageCodec<NamespaceLock> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NamespaceLock> = {
+      keyHash: wire.noBytes,
+      lockedBy: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.keyHash = reader.readBytes(); break;
+        case 2: value.lockedBy = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeBytes(1, value.keyHash);
+    writer.writeText(2, value.lockedBy);
+  },
+);
 
 /** The progress of a deletion. */
 export interface NamespaceDeletion {
@@ -28,12 +58,31 @@ export interface NamespaceDeletion {
   readonly isNameFreed: boolean;
   readonly isPurging: boolean;
 }
-export const namespaceDeletionCodec: wire.MessageCodec<NamespaceDeletion> = wire.message({
-  startedMs: wire.uint(1),
-  isForced: wire.bool(2),
-  isNameFreed: wire.bool(3),
-  isPurging: wire.bool(4),
-});
+export const namespaceDeletionCodec: wire.MessageCodec<NamespaceDeletion> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NamespaceDeletion> = {
+      startedMs: 0,
+      isForced: false,
+      isNameFreed: false,
+      isPurging: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.startedMs = reader.readUint(); break;
+        case 2: value.isForced = reader.readBool(); break;
+        case 3: value.isNameFreed = reader.readBool(); break;
+        case 4: value.isPurging = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.startedMs);
+    writer.writeBool(2, value.isForced);
+    writer.writeBool(3, value.isNameFreed);
+    writer.writeBool(4, value.isPurging);
+  },
+);
 
 /** Limits for a namespace together with its descendants. 0 is unlimited. */
 export interface NamespaceQuota {
@@ -45,14 +94,37 @@ export interface NamespaceQuota {
   readonly namespaces: number;
   readonly storageBytes: number;
 }
-export const namespaceQuotaCodec: wire.MessageCodec<NamespaceQuota> = wire.message({
-  requestsPerSecond: wire.uint(1),
-  leases: wire.uint(2),
-  tokens: wire.uint(3),
-  mounts: wire.uint(4),
-  namespaces: wire.uint(5),
-  storageBytes: wire.uint(6),
-});
+export const namespaceQuotaCodec: wire.MessageCodec<NamespaceQuota> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NamespaceQuota> = {
+      requestsPerSecond: 0,
+      leases: 0,
+      tokens: 0,
+      mounts: 0,
+      namespaces: 0,
+      storageBytes: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.requestsPerSecond = reader.readUint(); break;
+        case 2: value.leases = reader.readUint(); break;
+        case 3: value.tokens = reader.readUint(); break;
+        case 4: value.mounts = reader.readUint(); break;
+        case 5: value.namespaces = reader.readUint(); break;
+        case 6: value.storageBytes = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.requestsPerSecond);
+    writer.writeUint(2, value.leases);
+    writer.writeUint(3, value.tokens);
+    writer.writeUint(4, value.mounts);
+    writer.writeUint(5, value.namespaces);
+    writer.writeUint(6, value.storageBytes);
+  },
+);
 
 /** A namespace other than root. Used both in the log and in the state. */
 export interface Namespace {
@@ -70,54 +142,143 @@ export interface Namespace {
   readonly deletion: NamespaceDeletion | undefined;
   readonly quota: NamespaceQuota | undefined;
 }
-export const namespaceCodec: wire.MessageCodec<Namespace> = wire.message({
-  id: wire.text(1),
-  uuid: wire.text(2),
-  name: wire.text(3),
-  path: wire.text(4),
-  ancestorIds: wire.repeatedText(5),
-  customMetadata: wire.repeatedEmbed(6, namespaceMetadataEntryCodec),
-  createdMs: wire.uint(7),
-  lock: wire.embed(8, namespaceLockCodec),
-  deletion: wire.embed(9, namespaceDeletionCodec),
-  quota: wire.embed(20, namespaceQuotaCodec),
-});
+export const namespaceCodec: wire.MessageCodec<Namespace> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Namespace> = {
+      id: '',
+      uuid: '',
+      name: '',
+      path: '',
+      ancestorIds: [],
+      customMetadata: [],
+      createdMs: 0,
+      lock: undefined,
+      deletion: undefined,
+      quota: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.uuid = reader.readText(); break;
+        case 3: value.name = reader.readText(); break;
+        case 4: value.path = reader.readText(); break;
+        case 5: reader.readRepeatedText(value.ancestorIds); break;
+        case 6: reader.readRepeatedMessage(value.customMetadata, namespaceMetadataEntryCodec); break;
+        case 7: value.createdMs = reader.readUint(); break;
+        case 8: value.lock = reader.readMessage(namespaceLockCodec); break;
+        case 9: value.deletion = reader.readMessage(namespaceDeletionCodec); break;
+        case 20: value.quota = reader.readMessage(namespaceQuotaCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.uuid);
+    writer.writeText(3, value.name);
+    writer.writeText(4, value.path);
+    writer.writeRepeatedText(5, value.ancestorIds);
+    writer.writeRepeatedMessage(6, value.customMetadata, namespaceMetadataEntryCodec);
+    writer.writeUint(7, value.createdMs);
+    writer.writeMessage(8, value.lock, namespaceLockCodec);
+    writer.writeMessage(9, value.deletion, namespaceDeletionCodec);
+    writer.writeMessage(20, value.quota, namespaceQuotaCodec);
+  },
+);
 
 export interface NamespaceMetadataSet {
   readonly id: string;
   readonly customMetadata: readonly NamespaceMetadataEntry[];
 }
-export const namespaceMetadataSetCodec: wire.MessageCodec<NamespaceMetadataSet> = wire.message({
-  id: wire.text(1),
-  customMetadata: wire.repeatedEmbed(2, namespaceMetadataEntryCodec),
-});
+export const namespaceMetadataSetCodec: wire.MessageCodec<NamespaceMetadataSet> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NamespaceMetadataSet> = {
+      id: '',
+      customMetadata: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: reader.readRepeatedMessage(value.customMetadata, namespaceMetadataEntryCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeRepeatedMessage(2, value.customMetadata, namespaceMetadataEntryCodec);
+  },
+);
 
 /** Locks a namespace, or unlocks it if `lock` is absent. */
 export interface NamespaceLockSet {
   readonly id: string;
   readonly lock: NamespaceLock | undefined;
 }
-export const namespaceLockSetCodec: wire.MessageCodec<NamespaceLockSet> = wire.message({
-  id: wire.text(1),
-  lock: wire.embed(2, namespaceLockCodec),
-});
+export const namespaceLockSetCodec: wire.MessageCodec<NamespaceLockSet> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NamespaceLockSet> = {
+      id: '',
+      lock: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.lock = reader.readMessage(namespaceLockCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeMessage(2, value.lock, namespaceLockCodec);
+  },
+);
 
 export interface NamespaceReference {
   readonly id: string;
 }
-export const namespaceReferenceCodec: wire.MessageCodec<NamespaceReference> = wire.message({
-  id: wire.text(1),
-});
+export const namespaceReferenceCodec: wire.MessageCodec<NamespaceReference> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NamespaceReference> = {
+      id: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+  },
+);
 
 /** Replaces a namespace's quota, or removes it if `quota` is absent. */
 export interface NamespaceQuotaSet {
   readonly id: string;
   readonly quota: NamespaceQuota | undefined;
 }
-export const namespaceQuotaSetCodec: wire.MessageCodec<NamespaceQuotaSet> = wire.message({
-  id: wire.text(1),
-  quota: wire.embed(2, namespaceQuotaCodec),
-});
+export const namespaceQuotaSetCodec: wire.MessageCodec<NamespaceQuotaSet> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NamespaceQuotaSet> = {
+      id: '',
+      quota: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.quota = reader.readMessage(namespaceQuotaCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeMessage(2, value.quota, namespaceQuotaCodec);
+  },
+);
 
 /** The external resources that a namespace's mounts may use. */
 export interface NamespaceAccess {
@@ -127,29 +288,74 @@ export interface NamespaceAccess {
   /** Names of external plugins. */
   readonly plugins: readonly string[];
 }
-export const namespaceAccessCodec: wire.MessageCodec<NamespaceAccess> = wire.message({
-  allowedAddresses: wire.repeatedText(1),
-  deniedAddresses: wire.repeatedText(2),
-  plugins: wire.repeatedText(3),
-});
+export const namespaceAccessCodec: wire.MessageCodec<NamespaceAccess> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NamespaceAccess> = {
+      allowedAddresses: [],
+      deniedAddresses: [],
+      plugins: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.allowedAddresses); break;
+        case 2: reader.readRepeatedText(value.deniedAddresses); break;
+        case 3: reader.readRepeatedText(value.plugins); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.allowedAddresses);
+    writer.writeRepeatedText(2, value.deniedAddresses);
+    writer.writeRepeatedText(3, value.plugins);
+  },
+);
 
 /** Replaces a namespace's access settings, or removes them if `access` is absent. The ID "root" sets the default. */
 export interface NamespaceAccessSet {
   readonly id: string;
   readonly access: NamespaceAccess | undefined;
 }
-export const namespaceAccessSetCodec: wire.MessageCodec<NamespaceAccessSet> = wire.message({
-  id: wire.text(1),
-  access: wire.embed(2, namespaceAccessCodec),
-});
+export const namespaceAccessSetCodec: wire.MessageCodec<NamespaceAccessSet> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NamespaceAccessSet> = {
+      id: '',
+      access: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.access = reader.readMessage(namespaceAccessCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeMessage(2, value.access, namespaceAccessCodec);
+  },
+);
 
 /** Replaces the quota that new namespaces get, or removes it if `quota` is absent. */
 export interface DefaultQuotaSet {
   readonly quota: NamespaceQuota | undefined;
 }
-export const defaultQuotaSetCodec: wire.MessageCodec<DefaultQuotaSet> = wire.message({
-  quota: wire.embed(1, namespaceQuotaCodec),
-});
+export const defaultQuotaSetCodec: wire.MessageCodec<DefaultQuotaSet> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DefaultQuotaSet> = {
+      quota: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.quota = reader.readMessage(namespaceQuotaCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.quota, namespaceQuotaCodec);
+  },
+);
 
 export type NamespaceFact =
   | ({ readonly type: 'namespaceCreated' } & Namespace)
@@ -170,7 +376,7 @@ export type NamespaceFact =
   | ({ readonly type: 'namespaceQuotaSet' } & NamespaceQuotaSet)
   | ({ readonly type: 'namespaceAccessSet' } & NamespaceAccessSet)
   | ({ readonly type: 'defaultQuotaSet' } & DefaultQuotaSet);
-export const namespaceFacts: wire.Codec<NamespaceFact> = wire.createFactCodec({
+export const namespaceFacts: wire.Codec<NamespaceFact> = /* @__PURE__ */ wire.createFactCodec({
   namespaceCreated: [1, namespaceCodec],
   namespaceMetadataSet: [2, namespaceMetadataSetCodec],
   namespaceLockSet: [3, namespaceLockSetCodec],
@@ -195,11 +401,34 @@ export interface NamespaceUsage {
   /** The part of `storage_bytes` in records that unauthenticated clients can create. */
   readonly unauthenticatedStorageBytes: number;
 }
-export const namespaceUsageCodec: wire.MessageCodec<NamespaceUsage> = wire.message({
-  leases: wire.uint(1),
-  tokens: wire.uint(2),
-  mounts: wire.uint(3),
-  namespaces: wire.uint(4),
-  storageBytes: wire.uint(5),
-  unauthenticatedStorageBytes: wire.uint(6),
-});
+export const namespaceUsageCodec: wire.MessageCodec<NamespaceUsage> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NamespaceUsage> = {
+      leases: 0,
+      tokens: 0,
+      mounts: 0,
+      namespaces: 0,
+      storageBytes: 0,
+      unauthenticatedStorageBytes: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.leases = reader.readUint(); break;
+        case 2: value.tokens = reader.readUint(); break;
+        case 3: value.mounts = reader.readUint(); break;
+        case 4: value.namespaces = reader.readUint(); break;
+        case 5: value.storageBytes = reader.readUint(); break;
+        case 6: value.unauthenticatedStorageBytes = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.leases);
+    writer.writeUint(2, value.tokens);
+    writer.writeUint(3, value.mounts);
+    writer.writeUint(4, value.namespaces);
+    writer.writeUint(5, value.storageBytes);
+    writer.writeUint(6, value.unauthenticatedStorageBytes);
+  },
+);

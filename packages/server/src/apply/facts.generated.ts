@@ -6,27 +6,68 @@ export interface IdempotencyRecordsExpired {
   /** Storage keys of the expiry index entries that point to the expired idempotency records. */
   readonly dueKeys: readonly string[];
 }
-export const idempotencyRecordsExpiredCodec: wire.MessageCodec<IdempotencyRecordsExpired> = wire.message({
-  dueKeys: wire.repeatedText(1),
-});
+export const idempotencyRecordsExpiredCodec: wire.MessageCodec<IdempotencyRecordsExpired> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IdempotencyRecordsExpired> = {
+      dueKeys: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.dueKeys); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.dueKeys);
+  },
+);
 
 /** Deletes a batch of a disabled mount's storage keys. */
 export interface KeysDropped {
   readonly mount: string;
   readonly keys: readonly string[];
 }
-export const keysDroppedCodec: wire.MessageCodec<KeysDropped> = wire.message({
-  mount: wire.text(1),
-  keys: wire.repeatedText(2),
-});
+export const keysDroppedCodec: wire.MessageCodec<KeysDropped> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeysDropped> = {
+      mount: '',
+      keys: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.keys); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+    writer.writeRepeatedText(2, value.keys);
+  },
+);
 
 /** Records that all data of a disabled mount has been deleted. */
 export interface MountPurged {
   readonly mount: string;
 }
-export const mountPurgedCodec: wire.MessageCodec<MountPurged> = wire.message({
-  mount: wire.text(1),
-});
+export const mountPurgedCodec: wire.MessageCodec<MountPurged> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountPurged> = {
+      mount: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+  },
+);
 
 /** Completes the scheduled job identified by a storage key and its scheduled time. */
 export interface JobCompleted {
@@ -34,11 +75,28 @@ export interface JobCompleted {
   readonly key: string;
   readonly atMs: number;
 }
-export const jobCompletedCodec: wire.MessageCodec<JobCompleted> = wire.message({
-  mount: wire.text(1),
-  key: wire.text(2),
-  atMs: wire.uint(3),
-});
+export const jobCompletedCodec: wire.MessageCodec<JobCompleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<JobCompleted> = {
+      mount: '',
+      key: '',
+      atMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        case 2: value.key = reader.readText(); break;
+        case 3: value.atMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+    writer.writeText(2, value.key);
+    writer.writeUint(3, value.atMs);
+  },
+);
 
 /** Reschedules a job that has failed, or whose namespace is over its quota. */
 export interface JobDeferred {
@@ -51,14 +109,37 @@ export interface JobDeferred {
   readonly cause: string;
   readonly firstMs: number;
 }
-export const jobDeferredCodec: wire.MessageCodec<JobDeferred> = wire.message({
-  mount: wire.text(1),
-  key: wire.text(2),
-  atMs: wire.uint(3),
-  attempts: wire.uint(4),
-  cause: wire.text(5),
-  firstMs: wire.uint(6),
-});
+export const jobDeferredCodec: wire.MessageCodec<JobDeferred> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<JobDeferred> = {
+      mount: '',
+      key: '',
+      atMs: 0,
+      attempts: 0,
+      cause: '',
+      firstMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        case 2: value.key = reader.readText(); break;
+        case 3: value.atMs = reader.readUint(); break;
+        case 4: value.attempts = reader.readUint(); break;
+        case 5: value.cause = reader.readText(); break;
+        case 6: value.firstMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+    writer.writeText(2, value.key);
+    writer.writeUint(3, value.atMs);
+    writer.writeUint(4, value.attempts);
+    writer.writeText(5, value.cause);
+    writer.writeUint(6, value.firstMs);
+  },
+);
 
 /**
  * Records an operator's approval to resume changes to external systems, such as databases. The snapshot restore or
@@ -68,19 +149,49 @@ export interface ExternalCallsAllowed {
   readonly restoredIndex: number;
   readonly clusterId: string;
 }
-export const externalCallsAllowedCodec: wire.MessageCodec<ExternalCallsAllowed> = wire.message({
-  restoredIndex: wire.uint(1),
-  clusterId: wire.text(2),
-});
+export const externalCallsAllowedCodec: wire.MessageCodec<ExternalCallsAllowed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ExternalCallsAllowed> = {
+      restoredIndex: 0,
+      clusterId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.restoredIndex = reader.readUint(); break;
+        case 2: value.clusterId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.restoredIndex);
+    writer.writeText(2, value.clusterId);
+  },
+);
 
 export interface NamedText {
   readonly name: string;
   readonly text: string;
 }
-export const namedTextCodec: wire.MessageCodec<NamedText> = wire.message({
-  name: wire.text(1),
-  text: wire.text(2),
-});
+export const namedTextCodec: wire.MessageCodec<NamedText> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<NamedText> = {
+      name: '',
+      text: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.text = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.text);
+  },
+);
 
 /** An event for subscribers. */
 export interface EventRecord {
@@ -101,24 +212,64 @@ export interface EventRecord {
   /** ID of the namespace. Empty for root. */
   readonly namespace: string;
 }
-export const eventRecordCodec: wire.MessageCodec<EventRecord> = wire.message({
-  type: wire.text(1),
-  mountPath: wire.text(2),
-  accessor: wire.text(3),
-  path: wire.text(4),
-  dataPath: wire.text(5),
-  metadata: wire.repeatedEmbed(6, namedTextCodec),
-  fromResult: wire.repeatedEmbed(7, namedTextCodec),
-  namespace: wire.text(8),
-});
+export const eventRecordCodec: wire.MessageCodec<EventRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<EventRecord> = {
+      type: '',
+      mountPath: '',
+      accessor: '',
+      path: '',
+      dataPath: '',
+      metadata: [],
+      fromResult: [],
+      namespace: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.type = reader.readText(); break;
+        case 2: value.mountPath = reader.readText(); break;
+        case 3: value.accessor = reader.readText(); break;
+        case 4: value.path = reader.readText(); break;
+        case 5: value.dataPath = reader.readText(); break;
+        case 6: reader.readRepeatedMessage(value.metadata, namedTextCodec); break;
+        case 7: reader.readRepeatedMessage(value.fromResult, namedTextCodec); break;
+        case 8: value.namespace = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.type);
+    writer.writeText(2, value.mountPath);
+    writer.writeText(3, value.accessor);
+    writer.writeText(4, value.path);
+    writer.writeText(5, value.dataPath);
+    writer.writeRepeatedMessage(6, value.metadata, namedTextCodec);
+    writer.writeRepeatedMessage(7, value.fromResult, namedTextCodec);
+    writer.writeText(8, value.namespace);
+  },
+);
 
 /** Publishes events about the preceding facts in the transaction. */
 export interface EventsPublished {
   readonly events: readonly EventRecord[];
 }
-export const eventsPublishedCodec: wire.MessageCodec<EventsPublished> = wire.message({
-  events: wire.repeatedEmbed(1, eventRecordCodec),
-});
+export const eventsPublishedCodec: wire.MessageCodec<EventsPublished> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<EventsPublished> = {
+      events: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.events, eventRecordCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.events, eventRecordCodec);
+  },
+);
 
 /** Limits new credentials of a group whose expiry lags, and resets the group's count. */
 export interface IssuanceLimitSet {
@@ -129,19 +280,49 @@ export interface IssuanceLimitSet {
   /** The time at which the limit lapses, or 0 to remove it. */
   readonly untilMs: number;
 }
-export const issuanceLimitSetCodec: wire.MessageCodec<IssuanceLimitSet> = wire.message({
-  group: wire.text(1),
-  allowance: wire.uint(2),
-  untilMs: wire.uint(3),
-});
+export const issuanceLimitSetCodec: wire.MessageCodec<IssuanceLimitSet> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuanceLimitSet> = {
+      group: '',
+      allowance: 0,
+      untilMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.group = reader.readText(); break;
+        case 2: value.allowance = reader.readUint(); break;
+        case 3: value.untilMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.group);
+    writer.writeUint(2, value.allowance);
+    writer.writeUint(3, value.untilMs);
+  },
+);
 
 /** Counts one new credential against its group's limit. */
 export interface IssuanceCounted {
   readonly group: string;
 }
-export const issuanceCountedCodec: wire.MessageCodec<IssuanceCounted> = wire.message({
-  group: wire.text(1),
-});
+export const issuanceCountedCodec: wire.MessageCodec<IssuanceCounted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<IssuanceCounted> = {
+      group: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.group = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.group);
+  },
+);
 
 /** Schedules a job that the server runs for a mount. */
 export interface JobScheduled {
@@ -149,34 +330,90 @@ export interface JobScheduled {
   readonly key: string;
   readonly atMs: number;
 }
-export const jobScheduledCodec: wire.MessageCodec<JobScheduled> = wire.message({
-  mount: wire.text(1),
-  key: wire.text(2),
-  atMs: wire.uint(3),
-});
+export const jobScheduledCodec: wire.MessageCodec<JobScheduled> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<JobScheduled> = {
+      mount: '',
+      key: '',
+      atMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        case 2: value.key = reader.readText(); break;
+        case 3: value.atMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+    writer.writeText(2, value.key);
+    writer.writeUint(3, value.atMs);
+  },
+);
 
 /** Records that the cluster was running at the time of this entry. */
 export interface TimeCheckpointed {
 }
-export const timeCheckpointedCodec: wire.MessageCodec<TimeCheckpointed> = wire.message({
-});
+export const timeCheckpointedCodec: wire.MessageCodec<TimeCheckpointed> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TimeCheckpointed> = {
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        default: reader.skipField();
+      }
+    return value;
+  },
+  () => {
+  },
+);
 
 /** Sets the cluster time back. */
 export interface TimeRewound {
   readonly byMs: number;
 }
-export const timeRewoundCodec: wire.MessageCodec<TimeRewound> = wire.message({
-  byMs: wire.uint(1),
-});
+export const timeRewoundCodec: wire.MessageCodec<TimeRewound> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TimeRewound> = {
+      byMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.byMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.byMs);
+  },
+);
 
 export interface JobId {
   readonly mount: string;
   readonly key: string;
 }
-export const jobIdCodec: wire.MessageCodec<JobId> = wire.message({
-  mount: wire.text(1),
-  key: wire.text(2),
-});
+export const jobIdCodec: wire.MessageCodec<JobId> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<JobId> = {
+      mount: '',
+      key: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        case 2: value.key = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+    writer.writeText(2, value.key);
+  },
+);
 
 /** Makes one batch of the engines' calendar timers due after a rewind. */
 export interface CalendarTimersWoken {
@@ -186,11 +423,28 @@ export interface CalendarTimersWoken {
   /** Identifies the restore or recovery that caused the search. Empty if a rewind caused it. */
   readonly rollbackId: string;
 }
-export const calendarTimersWokenCodec: wire.MessageCodec<CalendarTimersWoken> = wire.message({
-  jobs: wire.repeatedEmbed(1, jobIdCodec),
-  next: wire.text(2),
-  rollbackId: wire.text(3),
-});
+export const calendarTimersWokenCodec: wire.MessageCodec<CalendarTimersWoken> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CalendarTimersWoken> = {
+      jobs: [],
+      next: '',
+      rollbackId: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.jobs, jobIdCodec); break;
+        case 2: value.next = reader.readText(); break;
+        case 3: value.rollbackId = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.jobs, jobIdCodec);
+    writer.writeText(2, value.next);
+    writer.writeText(3, value.rollbackId);
+  },
+);
 
 /** Replaces a holder's reservation with one that follows all others. */
 export interface KeysReserved {
@@ -201,21 +455,53 @@ export interface KeysReserved {
   /** Empty to end the reservation. */
   readonly keyHashes: readonly string[];
 }
-export const keysReservedCodec: wire.MessageCodec<KeysReserved> = wire.message({
-  holder: wire.text(1),
-  tenant: wire.text(2),
-  keyHashes: wire.repeatedText(3),
-});
+export const keysReservedCodec: wire.MessageCodec<KeysReserved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<KeysReserved> = {
+      holder: '',
+      tenant: '',
+      keyHashes: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.holder = reader.readText(); break;
+        case 2: value.tenant = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.keyHashes); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.holder);
+    writer.writeText(2, value.tenant);
+    writer.writeRepeatedText(3, value.keyHashes);
+  },
+);
 
 /** Deletes storage keys that only an earlier release reads. */
 export interface ObsoleteKeysDeleted {
   readonly mount: string;
   readonly keys: readonly string[];
 }
-export const obsoleteKeysDeletedCodec: wire.MessageCodec<ObsoleteKeysDeleted> = wire.message({
-  mount: wire.text(1),
-  keys: wire.repeatedText(2),
-});
+export const obsoleteKeysDeletedCodec: wire.MessageCodec<ObsoleteKeysDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ObsoleteKeysDeleted> = {
+      mount: '',
+      keys: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.keys); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+    writer.writeRepeatedText(2, value.keys);
+  },
+);
 
 export type HostFact =
   | ({ readonly type: 'idempotencyRecordsExpired' } & IdempotencyRecordsExpired)
@@ -233,7 +519,7 @@ export type HostFact =
   | ({ readonly type: 'calendarTimersWoken' } & CalendarTimersWoken)
   | ({ readonly type: 'keysReserved' } & KeysReserved)
   | ({ readonly type: 'obsoleteKeysDeleted' } & ObsoleteKeysDeleted);
-export const hostFacts: wire.Codec<HostFact> = wire.createFactCodec({
+export const hostFacts: wire.Codec<HostFact> = /* @__PURE__ */ wire.createFactCodec({
   idempotencyRecordsExpired: [1, idempotencyRecordsExpiredCodec],
   keysDropped: [2, keysDroppedCodec],
   mountPurged: [3, mountPurgedCodec],
@@ -259,23 +545,59 @@ export interface Reservation {
   readonly sequence: number;
   readonly atMs: number;
 }
-export const reservationCodec: wire.MessageCodec<Reservation> = wire.message({
-  holder: wire.text(1),
-  tenant: wire.text(2),
-  keyHashes: wire.repeatedText(3),
-  sequence: wire.uint(4),
-  atMs: wire.uint(5),
-});
+export const reservationCodec: wire.MessageCodec<Reservation> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Reservation> = {
+      holder: '',
+      tenant: '',
+      keyHashes: [],
+      sequence: 0,
+      atMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.holder = reader.readText(); break;
+        case 2: value.tenant = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.keyHashes); break;
+        case 4: value.sequence = reader.readUint(); break;
+        case 5: value.atMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.holder);
+    writer.writeText(2, value.tenant);
+    writer.writeRepeatedText(3, value.keyHashes);
+    writer.writeUint(4, value.sequence);
+    writer.writeUint(5, value.atMs);
+  },
+);
 
 /** The cluster's reservations, oldest first. */
 export interface StoredReservations {
   readonly reservations: readonly Reservation[];
   readonly lastSequence: number;
 }
-export const storedReservationsCodec: wire.MessageCodec<StoredReservations> = wire.message({
-  reservations: wire.repeatedEmbed(1, reservationCodec),
-  lastSequence: wire.uint(2),
-});
+export const storedReservationsCodec: wire.MessageCodec<StoredReservations> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredReservations> = {
+      reservations: [],
+      lastSequence: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.reservations, reservationCodec); break;
+        case 2: value.lastSequence = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.reservations, reservationCodec);
+    writer.writeUint(2, value.lastSequence);
+  },
+);
 
 /** The events of one log entry, as stored for subscribers. */
 export interface EventBlock {
@@ -283,11 +605,28 @@ export interface EventBlock {
   readonly timeMs: number;
   readonly events: readonly EventRecord[];
 }
-export const eventBlockCodec: wire.MessageCodec<EventBlock> = wire.message({
-  index: wire.uint(1),
-  timeMs: wire.uint(2),
-  events: wire.repeatedEmbed(3, eventRecordCodec),
-});
+export const eventBlockCodec: wire.MessageCodec<EventBlock> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<EventBlock> = {
+      index: 0,
+      timeMs: 0,
+      events: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.index = reader.readUint(); break;
+        case 2: value.timeMs = reader.readUint(); break;
+        case 3: reader.readRepeatedMessage(value.events, eventRecordCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.index);
+    writer.writeUint(2, value.timeMs);
+    writer.writeRepeatedMessage(3, value.events, eventRecordCodec);
+  },
+);
 
 /** The range of EventBlock records that are still stored for subscribers. */
 export interface EventBlocks {
@@ -306,12 +645,37 @@ export interface EventBlocks {
   /** Time of the last snapshot restore, or 0 if there was none. */
   readonly restoredMs: number;
 }
-export const eventBlocksCodec: wire.MessageCodec<EventBlocks> = wire.message({
-  first: wire.uint(1),
-  next: wire.uint(2),
-  bytes: wire.uint(3),
-  droppedIndex: wire.uint(4),
-  droppedCount: wire.uint(5),
-  firstSinceRestore: wire.uint(6),
-  restoredMs: wire.uint(7),
-});
+export const eventBlocksCodec: wire.MessageCodec<EventBlocks> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<EventBlocks> = {
+      first: 0,
+      next: 0,
+      bytes: 0,
+      droppedIndex: 0,
+      droppedCount: 0,
+      firstSinceRestore: 0,
+      restoredMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.first = reader.readUint(); break;
+        case 2: value.next = reader.readUint(); break;
+        case 3: value.bytes = reader.readUint(); break;
+        case 4: value.droppedIndex = reader.readUint(); break;
+        case 5: value.droppedCount = reader.readUint(); break;
+        case 6: value.firstSinceRestore = reader.readUint(); break;
+        case 7: value.restoredMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.first);
+    writer.writeUint(2, value.next);
+    writer.writeUint(3, value.bytes);
+    writer.writeUint(4, value.droppedIndex);
+    writer.writeUint(5, value.droppedCount);
+    writer.writeUint(6, value.firstSinceRestore);
+    writer.writeUint(7, value.restoredMs);
+  },
+);

@@ -5,13 +5,26 @@ import * as wire from '@lockstep/contract/wire';
 export interface HistoryExpired {
   readonly untilMs: number;
 }
-export const historyExpiredCodec: wire.MessageCodec<HistoryExpired> = wire.message({
-  untilMs: wire.uint(1),
-});
+export const historyExpiredCodec: wire.MessageCodec<HistoryExpired> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<HistoryExpired> = {
+      untilMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.untilMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.untilMs);
+  },
+);
 
 export type HistoryFact =
   | ({ readonly type: 'historyExpired' } & HistoryExpired);
-export const historyFacts: wire.Codec<HistoryFact> = wire.createFactCodec({
+export const historyFacts: wire.Codec<HistoryFact> = /* @__PURE__ */ wire.createFactCodec({
   historyExpired: [1, historyExpiredCodec],
 });
 
@@ -21,10 +34,25 @@ export interface VersionIndex {
   /** The bytes that each retained version counts as, newest first. */
   readonly sizes: readonly number[];
 }
-export const versionIndexCodec: wire.MessageCodec<VersionIndex> = wire.message({
-  lastVersion: wire.uint(1),
-  sizes: wire.repeatedUint(2),
-});
+export const versionIndexCodec: wire.MessageCodec<VersionIndex> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<VersionIndex> = {
+      lastVersion: 0,
+      sizes: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.lastVersion = reader.readUint(); break;
+        case 2: reader.readRepeatedUint(value.sizes); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.lastVersion);
+    writer.writeRepeatedUint(2, value.sizes);
+  },
+);
 
 /** State record of one change. */
 export interface StoredVersion {
@@ -37,15 +65,40 @@ export interface StoredVersion {
   readonly addedMembers: readonly string[];
   readonly removedMembers: readonly string[];
 }
-export const storedVersionCodec: wire.MessageCodec<StoredVersion> = wire.message({
-  timeMs: wire.uint(1),
-  actor: wire.text(2),
-  entityId: wire.text(3),
-  isDeletion: wire.bool(4),
-  content: wire.optionalBytes(5),
-  addedMembers: wire.repeatedText(6),
-  removedMembers: wire.repeatedText(7),
-});
+export const storedVersionCodec: wire.MessageCodec<StoredVersion> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredVersion> = {
+      timeMs: 0,
+      actor: '',
+      entityId: '',
+      isDeletion: false,
+      content: undefined,
+      addedMembers: [],
+      removedMembers: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.timeMs = reader.readUint(); break;
+        case 2: value.actor = reader.readText(); break;
+        case 3: value.entityId = reader.readText(); break;
+        case 4: value.isDeletion = reader.readBool(); break;
+        case 5: value.content = reader.readBytes(); break;
+        case 6: reader.readRepeatedText(value.addedMembers); break;
+        case 7: reader.readRepeatedText(value.removedMembers); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.timeMs);
+    writer.writeText(2, value.actor);
+    writer.writeText(3, value.entityId);
+    writer.writeBool(4, value.isDeletion);
+    writer.writeOptionalBytes(5, value.content);
+    writer.writeRepeatedText(6, value.addedMembers);
+    writer.writeRepeatedText(7, value.removedMembers);
+  },
+);
 
 /** State record of the queue of deleted objects, which has the positions from `head` up to, but without, `tail`. */
 export interface DeletionQueue {
@@ -53,11 +106,28 @@ export interface DeletionQueue {
   readonly tail: number;
   readonly size: number;
 }
-export const deletionQueueCodec: wire.MessageCodec<DeletionQueue> = wire.message({
-  head: wire.uint(1),
-  tail: wire.uint(2),
-  size: wire.uint(3),
-});
+export const deletionQueueCodec: wire.MessageCodec<DeletionQueue> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DeletionQueue> = {
+      head: 0,
+      tail: 0,
+      size: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.head = reader.readUint(); break;
+        case 2: value.tail = reader.readUint(); break;
+        case 3: value.size = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.head);
+    writer.writeUint(2, value.tail);
+    writer.writeUint(3, value.size);
+  },
+);
 
 /** State record of an entry of that queue. */
 export interface QueuedDeletion {
@@ -66,9 +136,28 @@ export interface QueuedDeletion {
   readonly timeMs: number;
   readonly size: number;
 }
-export const queuedDeletionCodec: wire.MessageCodec<QueuedDeletion> = wire.message({
-  path: wire.text(1),
-  version: wire.uint(2),
-  timeMs: wire.uint(3),
-  size: wire.uint(4),
-});
+export const queuedDeletionCodec: wire.MessageCodec<QueuedDeletion> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<QueuedDeletion> = {
+      path: '',
+      version: 0,
+      timeMs: 0,
+      size: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: value.version = reader.readUint(); break;
+        case 3: value.timeMs = reader.readUint(); break;
+        case 4: value.size = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeUint(2, value.version);
+    writer.writeUint(3, value.timeMs);
+    writer.writeUint(4, value.size);
+  },
+);

@@ -6,19 +6,47 @@ import * as wire from '@lockstep/contract/wire';
  */
 export interface RecordingStarted {
 }
-export const recordingStartedCodec: wire.MessageCodec<RecordingStarted> = wire.message({
-});
+export const recordingStartedCodec: wire.MessageCodec<RecordingStarted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RecordingStarted> = {
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        default: reader.skipField();
+      }
+    return value;
+  },
+  () => {
+  },
+);
 
 export interface CallerLink {
   readonly entityId: string;
   readonly namespace: string;
   readonly isHandedOver: boolean;
 }
-export const callerLinkCodec: wire.MessageCodec<CallerLink> = wire.message({
-  entityId: wire.text(1),
-  namespace: wire.text(2),
-  isHandedOver: wire.bool(3),
-});
+export const callerLinkCodec: wire.MessageCodec<CallerLink> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CallerLink> = {
+      entityId: '',
+      namespace: '',
+      isHandedOver: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.entityId = reader.readText(); break;
+        case 2: value.namespace = reader.readText(); break;
+        case 3: value.isHandedOver = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.entityId);
+    writer.writeText(2, value.namespace);
+    writer.writeBool(3, value.isHandedOver);
+  },
+);
 
 /** What the tokens of one client have in common. */
 export interface UseCaller {
@@ -52,31 +80,83 @@ export interface UseCaller {
   /** See `IssuedToken`. Since fact version 15, before which no such token exists. */
   readonly hasOnlyNamedPolicies: boolean;
 }
-export const useCallerCodec: wire.MessageCodec<UseCaller> = wire.message({
-  id: wire.text(1),
-  namespace: wire.text(2),
-  entityId: wire.text(3),
-  loginMount: wire.text(4),
-  role: wire.text(5),
-  policies: wire.repeatedText(6),
-  displayName: wire.text(7),
-  linkedEntities: wire.repeatedEmbed(8, callerLinkCodec),
-  login: wire.text(9),
-  tokenSeries: wire.repeatedText(10),
-  enrollmentLogins: wire.repeatedText(11),
-  hasOnlyNamedPolicies: wire.bool(12),
-});
+export const useCallerCodec: wire.MessageCodec<UseCaller> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UseCaller> = {
+      id: '',
+      namespace: '',
+      entityId: '',
+      loginMount: '',
+      role: '',
+      policies: [],
+      displayName: '',
+      linkedEntities: [],
+      login: '',
+      tokenSeries: [],
+      enrollmentLogins: [],
+      hasOnlyNamedPolicies: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.namespace = reader.readText(); break;
+        case 3: value.entityId = reader.readText(); break;
+        case 4: value.loginMount = reader.readText(); break;
+        case 5: value.role = reader.readText(); break;
+        case 6: reader.readRepeatedText(value.policies); break;
+        case 7: value.displayName = reader.readText(); break;
+        case 8: reader.readRepeatedMessage(value.linkedEntities, callerLinkCodec); break;
+        case 9: value.login = reader.readText(); break;
+        case 10: reader.readRepeatedText(value.tokenSeries); break;
+        case 11: reader.readRepeatedText(value.enrollmentLogins); break;
+        case 12: value.hasOnlyNamedPolicies = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeText(2, value.namespace);
+    writer.writeText(3, value.entityId);
+    writer.writeText(4, value.loginMount);
+    writer.writeText(5, value.role);
+    writer.writeRepeatedText(6, value.policies);
+    writer.writeText(7, value.displayName);
+    writer.writeRepeatedMessage(8, value.linkedEntities, callerLinkCodec);
+    writer.writeText(9, value.login);
+    writer.writeRepeatedText(10, value.tokenSeries);
+    writer.writeRepeatedText(11, value.enrollmentLogins);
+    writer.writeBool(12, value.hasOnlyNamedPolicies);
+  },
+);
 
 export interface StoredRevision {
   readonly version: number;
   readonly writtenMs: number;
   readonly stateVersion: number;
 }
-export const storedRevisionCodec: wire.MessageCodec<StoredRevision> = wire.message({
-  version: wire.uint(1),
-  writtenMs: wire.uint(2),
-  stateVersion: wire.uint(3),
-});
+export const storedRevisionCodec: wire.MessageCodec<StoredRevision> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredRevision> = {
+      version: 0,
+      writtenMs: 0,
+      stateVersion: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.version = reader.readUint(); break;
+        case 2: value.writtenMs = reader.readUint(); break;
+        case 3: value.stateVersion = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.version);
+    writer.writeUint(2, value.writtenMs);
+    writer.writeUint(3, value.stateVersion);
+  },
+);
 
 export interface StoredUse {
   /** ID of the request's namespace. */
@@ -109,23 +189,64 @@ export interface StoredUse {
    */
   readonly oldestWrittenMs: number;
 }
-export const storedUseCodec: wire.MessageCodec<StoredUse> = wire.message({
-  namespace: wire.text(1),
-  mount: wire.text(2),
-  path: wire.text(3),
-  spelling: wire.text(4),
-  capability: wire.text(5),
-  detail: wire.text(6),
-  usedSudo: wire.bool(7),
-  isMissing: wire.bool(8),
-  isMerged: wire.bool(9),
-  lastMs: wire.uint(10),
-  address: wire.text(11),
-  revision: wire.embed(12, storedRevisionCodec),
-  ttlSeconds: wire.uint(13),
-  isRewound: wire.bool(14),
-  oldestWrittenMs: wire.uint(15),
-});
+export const storedUseCodec: wire.MessageCodec<StoredUse> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredUse> = {
+      namespace: '',
+      mount: '',
+      path: '',
+      spelling: '',
+      capability: '',
+      detail: '',
+      usedSudo: false,
+      isMissing: false,
+      isMerged: false,
+      lastMs: 0,
+      address: '',
+      revision: undefined,
+      ttlSeconds: 0,
+      isRewound: false,
+      oldestWrittenMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.namespace = reader.readText(); break;
+        case 2: value.mount = reader.readText(); break;
+        case 3: value.path = reader.readText(); break;
+        case 4: value.spelling = reader.readText(); break;
+        case 5: value.capability = reader.readText(); break;
+        case 6: value.detail = reader.readText(); break;
+        case 7: value.usedSudo = reader.readBool(); break;
+        case 8: value.isMissing = reader.readBool(); break;
+        case 9: value.isMerged = reader.readBool(); break;
+        case 10: value.lastMs = reader.readUint(); break;
+        case 11: value.address = reader.readText(); break;
+        case 12: value.revision = reader.readMessage(storedRevisionCodec); break;
+        case 13: value.ttlSeconds = reader.readUint(); break;
+        case 14: value.isRewound = reader.readBool(); break;
+        case 15: value.oldestWrittenMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.namespace);
+    writer.writeText(2, value.mount);
+    writer.writeText(3, value.path);
+    writer.writeText(4, value.spelling);
+    writer.writeText(5, value.capability);
+    writer.writeText(6, value.detail);
+    writer.writeBool(7, value.usedSudo);
+    writer.writeBool(8, value.isMissing);
+    writer.writeBool(9, value.isMerged);
+    writer.writeUint(10, value.lastMs);
+    writer.writeText(11, value.address);
+    writer.writeMessage(12, value.revision, storedRevisionCodec);
+    writer.writeUint(13, value.ttlSeconds);
+    writer.writeBool(14, value.isRewound);
+    writer.writeUint(15, value.oldestWrittenMs);
+  },
+);
 
 export interface CallerUses {
   readonly caller: UseCaller | undefined;
@@ -133,11 +254,28 @@ export interface CallerUses {
   readonly tenant: string;
   readonly uses: readonly StoredUse[];
 }
-export const callerUsesCodec: wire.MessageCodec<CallerUses> = wire.message({
-  caller: wire.embed(1, useCallerCodec),
-  tenant: wire.text(2),
-  uses: wire.repeatedEmbed(3, storedUseCodec),
-});
+export const callerUsesCodec: wire.MessageCodec<CallerUses> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CallerUses> = {
+      caller: undefined,
+      tenant: '',
+      uses: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.caller = reader.readMessage(useCallerCodec); break;
+        case 2: value.tenant = reader.readText(); break;
+        case 3: reader.readRepeatedMessage(value.uses, storedUseCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.caller, useCallerCodec);
+    writer.writeText(2, value.tenant);
+    writer.writeRepeatedMessage(3, value.uses, storedUseCodec);
+  },
+);
 
 /** The limits are part of the fact, so that a later build can change them without a new fact version. */
 export interface UseLimits {
@@ -148,27 +286,72 @@ export interface UseLimits {
   /** Maximum units in one host's record. It is 0 before fact version 14, which has no such records. */
   readonly hostUnits: number;
 }
-export const useLimitsCodec: wire.MessageCodec<UseLimits> = wire.message({
-  poolSizes: wire.repeatedUint(1),
-  shareUnits: wire.uint(2),
-  hostUnits: wire.uint(3),
-});
+export const useLimitsCodec: wire.MessageCodec<UseLimits> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UseLimits> = {
+      poolSizes: [],
+      shareUnits: 0,
+      hostUnits: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedUint(value.poolSizes); break;
+        case 2: value.shareUnits = reader.readUint(); break;
+        case 3: value.hostUnits = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedUint(1, value.poolSizes);
+    writer.writeUint(2, value.shareUnits);
+    writer.writeUint(3, value.hostUnits);
+  },
+);
 
 export interface UsesRecorded {
   readonly callers: readonly CallerUses[];
   readonly limits: UseLimits | undefined;
 }
-export const usesRecordedCodec: wire.MessageCodec<UsesRecorded> = wire.message({
-  callers: wire.repeatedEmbed(1, callerUsesCodec),
-  limits: wire.embed(2, useLimitsCodec),
-});
+export const usesRecordedCodec: wire.MessageCodec<UsesRecorded> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UsesRecorded> = {
+      callers: [],
+      limits: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.callers, callerUsesCodec); break;
+        case 2: value.limits = reader.readMessage(useLimitsCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.callers, callerUsesCodec);
+    writer.writeMessage(2, value.limits, useLimitsCodec);
+  },
+);
 
 export interface UsesRemoved {
   readonly keys: readonly string[];
 }
-export const usesRemovedCodec: wire.MessageCodec<UsesRemoved> = wire.message({
-  keys: wire.repeatedText(1),
-});
+export const usesRemovedCodec: wire.MessageCodec<UsesRemoved> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<UsesRemoved> = {
+      keys: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.keys); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.keys);
+  },
+);
 
 export interface MemberProgress {
   readonly node: number;
@@ -176,11 +359,28 @@ export interface MemberProgress {
   /** Each use that the node served before this time is stored, or lies in a stored gap. */
   readonly flushedMs: number;
 }
-export const memberProgressCodec: wire.MessageCodec<MemberProgress> = wire.message({
-  node: wire.uint(1),
-  name: wire.text(2),
-  flushedMs: wire.uint(3),
-});
+export const memberProgressCodec: wire.MessageCodec<MemberProgress> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MemberProgress> = {
+      node: 0,
+      name: '',
+      flushedMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.node = reader.readUint(); break;
+        case 2: value.name = reader.readText(); break;
+        case 3: value.flushedMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.node);
+    writer.writeText(2, value.name);
+    writer.writeUint(3, value.flushedMs);
+  },
+);
 
 /** A period in which uses may be missing from the record. */
 export interface Gap {
@@ -191,22 +391,56 @@ export interface Gap {
   /** Name of the node that lost the uses. Empty if the gap concerns several. */
   readonly node: string;
 }
-export const gapCodec: wire.MessageCodec<Gap> = wire.message({
-  fromMs: wire.uint(1),
-  toMs: wire.uint(2),
-  reason: wire.text(3),
-  node: wire.text(4),
-});
+export const gapCodec: wire.MessageCodec<Gap> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Gap> = {
+      fromMs: 0,
+      toMs: 0,
+      reason: '',
+      node: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.fromMs = reader.readUint(); break;
+        case 2: value.toMs = reader.readUint(); break;
+        case 3: value.reason = reader.readText(); break;
+        case 4: value.node = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.fromMs);
+    writer.writeUint(2, value.toMs);
+    writer.writeText(3, value.reason);
+    writer.writeText(4, value.node);
+  },
+);
 
 export interface TenantGap {
   /** ID of a top-level namespace or of the root namespace. Empty for all namespaces. */
   readonly tenant: string;
   readonly gap: Gap | undefined;
 }
-export const tenantGapCodec: wire.MessageCodec<TenantGap> = wire.message({
-  tenant: wire.text(1),
-  gap: wire.embed(2, gapCodec),
-});
+export const tenantGapCodec: wire.MessageCodec<TenantGap> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TenantGap> = {
+      tenant: '',
+      gap: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.tenant = reader.readText(); break;
+        case 2: value.gap = reader.readMessage(gapCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.tenant);
+    writer.writeMessage(2, value.gap, gapCodec);
+  },
+);
 
 export interface CoverageReported {
   /** The reporting node. */
@@ -220,21 +454,44 @@ export interface CoverageReported {
   /** The time that the last rewind set, or 0 if there was none. */
   readonly rewoundToMs: number;
 }
-export const coverageReportedCodec: wire.MessageCodec<CoverageReported> = wire.message({
-  progress: wire.embed(1, memberProgressCodec),
-  members: wire.repeatedEmbed(2, memberProgressCodec),
-  gaps: wire.repeatedEmbed(3, tenantGapCodec),
-  rollbackId: wire.text(4),
-  rollbackMs: wire.uint(5),
-  rewoundToMs: wire.uint(6),
-});
+export const coverageReportedCodec: wire.MessageCodec<CoverageReported> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<CoverageReported> = {
+      progress: undefined,
+      members: [],
+      gaps: [],
+      rollbackId: '',
+      rollbackMs: 0,
+      rewoundToMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.progress = reader.readMessage(memberProgressCodec); break;
+        case 2: reader.readRepeatedMessage(value.members, memberProgressCodec); break;
+        case 3: reader.readRepeatedMessage(value.gaps, tenantGapCodec); break;
+        case 4: value.rollbackId = reader.readText(); break;
+        case 5: value.rollbackMs = reader.readUint(); break;
+        case 6: value.rewoundToMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.progress, memberProgressCodec);
+    writer.writeRepeatedMessage(2, value.members, memberProgressCodec);
+    writer.writeRepeatedMessage(3, value.gaps, tenantGapCodec);
+    writer.writeText(4, value.rollbackId);
+    writer.writeUint(5, value.rollbackMs);
+    writer.writeUint(6, value.rewoundToMs);
+  },
+);
 
 export type UsesFact =
   | ({ readonly type: 'recordingStarted' } & RecordingStarted)
   | ({ readonly type: 'usesRecorded' } & UsesRecorded)
   | ({ readonly type: 'usesRemoved' } & UsesRemoved)
   | ({ readonly type: 'coverageReported' } & CoverageReported);
-export const usesFacts: wire.Codec<UsesFact> = wire.createFactCodec({
+export const usesFacts: wire.Codec<UsesFact> = /* @__PURE__ */ wire.createFactCodec({
   recordingStarted: [1, recordingStartedCodec],
   usesRecorded: [2, usesRecordedCodec],
   usesRemoved: [3, usesRemovedCodec],
@@ -247,19 +504,49 @@ export interface StoredCaller {
   /** Number of the caller's uses in each pool. */
   readonly counts: readonly number[];
 }
-export const storedCallerCodec: wire.MessageCodec<StoredCaller> = wire.message({
-  caller: wire.embed(1, useCallerCodec),
-  tenant: wire.text(2),
-  counts: wire.repeatedUint(3),
-});
+export const storedCallerCodec: wire.MessageCodec<StoredCaller> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredCaller> = {
+      caller: undefined,
+      tenant: '',
+      counts: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.caller = reader.readMessage(useCallerCodec); break;
+        case 2: value.tenant = reader.readText(); break;
+        case 3: reader.readRepeatedUint(value.counts); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.caller, useCallerCodec);
+    writer.writeText(2, value.tenant);
+    writer.writeRepeatedUint(3, value.counts);
+  },
+);
 
 /** The uses of a host and of its services. */
 export interface HostUses {
   readonly callers: readonly CallerUses[];
 }
-export const hostUsesCodec: wire.MessageCodec<HostUses> = wire.message({
-  callers: wire.repeatedEmbed(1, callerUsesCodec),
-});
+export const hostUsesCodec: wire.MessageCodec<HostUses> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<HostUses> = {
+      callers: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.callers, callerUsesCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.callers, callerUsesCodec);
+  },
+);
 
 export interface Coverage {
   readonly startMs: number;
@@ -268,16 +555,48 @@ export interface Coverage {
   /** The gaps that concern all namespaces. */
   readonly gaps: readonly Gap[];
 }
-export const coverageCodec: wire.MessageCodec<Coverage> = wire.message({
-  startMs: wire.uint(1),
-  rollbackId: wire.text(2),
-  members: wire.repeatedEmbed(3, memberProgressCodec),
-  gaps: wire.repeatedEmbed(4, gapCodec),
-});
+export const coverageCodec: wire.MessageCodec<Coverage> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Coverage> = {
+      startMs: 0,
+      rollbackId: '',
+      members: [],
+      gaps: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.startMs = reader.readUint(); break;
+        case 2: value.rollbackId = reader.readText(); break;
+        case 3: reader.readRepeatedMessage(value.members, memberProgressCodec); break;
+        case 4: reader.readRepeatedMessage(value.gaps, gapCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.startMs);
+    writer.writeText(2, value.rollbackId);
+    writer.writeRepeatedMessage(3, value.members, memberProgressCodec);
+    writer.writeRepeatedMessage(4, value.gaps, gapCodec);
+  },
+);
 
 export interface GapList {
   readonly gaps: readonly Gap[];
 }
-export const gapListCodec: wire.MessageCodec<GapList> = wire.message({
-  gaps: wire.repeatedEmbed(1, gapCodec),
-});
+export const gapListCodec: wire.MessageCodec<GapList> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<GapList> = {
+      gaps: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedMessage(value.gaps, gapCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedMessage(1, value.gaps, gapCodec);
+  },
+);

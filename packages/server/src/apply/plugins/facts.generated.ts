@@ -8,10 +8,25 @@ export interface MountOwner {
   readonly node: number;
   readonly term: number;
 }
-export const mountOwnerCodec: wire.MessageCodec<MountOwner> = wire.message({
-  node: wire.uint(1),
-  term: wire.uint(2),
-});
+export const mountOwnerCodec: wire.MessageCodec<MountOwner> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<MountOwner> = {
+      node: 0,
+      term: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.node = reader.readUint(); break;
+        case 2: value.term = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.node);
+    writer.writeUint(2, value.term);
+  },
+);
 
 /** The binary that served the mount most recently. Every node authorizes requests with its special paths. */
 export interface RunningPlugin {
@@ -20,37 +35,97 @@ export interface RunningPlugin {
   readonly publicPaths: readonly string[];
   readonly sudoPaths: readonly string[];
 }
-export const runningPluginCodec: wire.MessageCodec<RunningPlugin> = wire.message({
-  version: wire.text(1),
-  sha256: wire.text(2),
-  publicPaths: wire.repeatedText(3),
-  sudoPaths: wire.repeatedText(4),
-});
+export const runningPluginCodec: wire.MessageCodec<RunningPlugin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RunningPlugin> = {
+      version: '',
+      sha256: '',
+      publicPaths: [],
+      sudoPaths: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.version = reader.readText(); break;
+        case 2: value.sha256 = reader.readText(); break;
+        case 3: reader.readRepeatedText(value.publicPaths); break;
+        case 4: reader.readRepeatedText(value.sudoPaths); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.version);
+    writer.writeText(2, value.sha256);
+    writer.writeRepeatedText(3, value.publicPaths);
+    writer.writeRepeatedText(4, value.sudoPaths);
+  },
+);
 
 export interface EntryStored {
   /** The key as the plugin sees it. */
   readonly key: string;
   readonly value: Uint8Array;
 }
-export const entryStoredCodec: wire.MessageCodec<EntryStored> = wire.message({
-  key: wire.text(1),
-  value: wire.bytes(2),
-});
+export const entryStoredCodec: wire.MessageCodec<EntryStored> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<EntryStored> = {
+      key: '',
+      value: wire.noBytes,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.value = reader.readBytes(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeBytes(2, value.value);
+  },
+);
 
 export interface EntriesDeleted {
   readonly keys: readonly string[];
 }
-export const entriesDeletedCodec: wire.MessageCodec<EntriesDeleted> = wire.message({
-  keys: wire.repeatedText(1),
-});
+export const entriesDeletedCodec: wire.MessageCodec<EntriesDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<EntriesDeleted> = {
+      keys: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.keys); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.keys);
+  },
+);
 
 /** Resets a user's count of failed logins. */
 export interface FailuresReset {
   readonly name: string;
 }
-export const failuresResetCodec: wire.MessageCodec<FailuresReset> = wire.message({
-  name: wire.text(1),
-});
+export const failuresResetCodec: wire.MessageCodec<FailuresReset> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<FailuresReset> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Stores a lease of a source Vault until the mount's take-over. */
 export interface EntryStaged {
@@ -58,10 +133,25 @@ export interface EntryStaged {
   /** JSON. An empty value deletes the entry. */
   readonly value: Secret;
 }
-export const entryStagedCodec: wire.MessageCodec<EntryStaged> = wire.message({
-  key: wire.text(1),
-  value: wire.secretBytes(2),
-});
+export const entryStagedCodec: wire.MessageCodec<EntryStaged> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<EntryStaged> = {
+      key: '',
+      value: wire.createEmptySecret(),
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.key = reader.readText(); break;
+        case 2: value.value = reader.readSecret(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.key);
+    writer.writeSecret(2, value.value);
+  },
+);
 
 export type PluginFact =
   | ({ readonly type: 'mountClaimed' } & MountOwner)
@@ -71,7 +161,7 @@ export type PluginFact =
   | ({ readonly type: 'loginFailed' } & FailedLogin)
   | ({ readonly type: 'failuresReset' } & FailuresReset)
   | ({ readonly type: 'entryStaged' } & EntryStaged);
-export const pluginFacts: wire.Codec<PluginFact> = wire.createFactCodec({
+export const pluginFacts: wire.Codec<PluginFact> = /* @__PURE__ */ wire.createFactCodec({
   mountClaimed: [1, mountOwnerCodec],
   instanceStarted: [2, runningPluginCodec],
   entryStored: [3, entryStoredCodec],

@@ -10,20 +10,52 @@ export interface DerivedReference {
   /** For a PKI role, its fields when it was derived, in JSON. */
   readonly copyJson: string;
 }
-export const derivedReferenceCodec: wire.MessageCodec<DerivedReference> = wire.message({
-  mount: wire.text(1),
-  path: wire.text(2),
-  copyJson: wire.text(3),
-});
+export const derivedReferenceCodec: wire.MessageCodec<DerivedReference> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<DerivedReference> = {
+      mount: '',
+      path: '',
+      copyJson: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.mount = reader.readText(); break;
+        case 2: value.path = reader.readText(); break;
+        case 3: value.copyJson = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.mount);
+    writer.writeText(2, value.path);
+    writer.writeText(3, value.copyJson);
+  },
+);
 
 export interface WatchedSecret {
   readonly apiPath: string;
   readonly isListable: boolean;
 }
-export const watchedSecretCodec: wire.MessageCodec<WatchedSecret> = wire.message({
-  apiPath: wire.text(1),
-  isListable: wire.bool(2),
-});
+export const watchedSecretCodec: wire.MessageCodec<WatchedSecret> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<WatchedSecret> = {
+      apiPath: '',
+      isListable: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.apiPath = reader.readText(); break;
+        case 2: value.isListable = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.apiPath);
+    writer.writeBool(2, value.isListable);
+  },
+);
 
 /** A `FieldRequirement` of packages/service. */
 export interface StoredFieldRequirement {
@@ -32,12 +64,31 @@ export interface StoredFieldRequirement {
   readonly prefixes: readonly string[];
   readonly requiresAll: boolean;
 }
-export const storedFieldRequirementCodec: wire.MessageCodec<StoredFieldRequirement> = wire.message({
-  path: wire.text(1),
-  fields: wire.repeatedText(2),
-  prefixes: wire.repeatedText(3),
-  requiresAll: wire.bool(4),
-});
+export const storedFieldRequirementCodec: wire.MessageCodec<StoredFieldRequirement> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<StoredFieldRequirement> = {
+      path: '',
+      fields: [],
+      prefixes: [],
+      requiresAll: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.fields); break;
+        case 3: reader.readRepeatedText(value.prefixes); break;
+        case 4: value.requiresAll = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeRepeatedText(2, value.fields);
+    writer.writeRepeatedText(3, value.prefixes);
+    writer.writeBool(4, value.requiresAll);
+  },
+);
 
 /** Used both in the log and in the state. */
 export interface ServiceRecord {
@@ -60,27 +111,75 @@ export interface ServiceRecord {
   /** The names of the owner records that applied at the last write. */
   readonly ownerRecords: readonly string[];
 }
-export const serviceRecordCodec: wire.MessageCodec<ServiceRecord> = wire.message({
-  name: wire.text(1),
-  definitionJson: wire.text(2),
-  deliveryJson: wire.text(3),
-  version: wire.uint(4),
-  createdMs: wire.uint(5),
-  updatedMs: wire.uint(6),
-  derived: wire.repeatedEmbed(7, derivedReferenceCodec),
-  watched: wire.repeatedEmbed(8, watchedSecretCodec),
-  loginMount: wire.text(9),
-  pkiMounts: wire.repeatedText(10),
-  requirements: wire.repeatedEmbed(50, storedFieldRequirementCodec),
-  ownerRecords: wire.repeatedText(51),
-});
+export const serviceRecordCodec: wire.MessageCodec<ServiceRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ServiceRecord> = {
+      name: '',
+      definitionJson: '',
+      deliveryJson: '',
+      version: 0,
+      createdMs: 0,
+      updatedMs: 0,
+      derived: [],
+      watched: [],
+      loginMount: '',
+      pkiMounts: [],
+      requirements: [],
+      ownerRecords: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.definitionJson = reader.readText(); break;
+        case 3: value.deliveryJson = reader.readText(); break;
+        case 4: value.version = reader.readUint(); break;
+        case 5: value.createdMs = reader.readUint(); break;
+        case 6: value.updatedMs = reader.readUint(); break;
+        case 7: reader.readRepeatedMessage(value.derived, derivedReferenceCodec); break;
+        case 8: reader.readRepeatedMessage(value.watched, watchedSecretCodec); break;
+        case 9: value.loginMount = reader.readText(); break;
+        case 10: reader.readRepeatedText(value.pkiMounts); break;
+        case 50: reader.readRepeatedMessage(value.requirements, storedFieldRequirementCodec); break;
+        case 51: reader.readRepeatedText(value.ownerRecords); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.definitionJson);
+    writer.writeText(3, value.deliveryJson);
+    writer.writeUint(4, value.version);
+    writer.writeUint(5, value.createdMs);
+    writer.writeUint(6, value.updatedMs);
+    writer.writeRepeatedMessage(7, value.derived, derivedReferenceCodec);
+    writer.writeRepeatedMessage(8, value.watched, watchedSecretCodec);
+    writer.writeText(9, value.loginMount);
+    writer.writeRepeatedText(10, value.pkiMounts);
+    writer.writeRepeatedMessage(50, value.requirements, storedFieldRequirementCodec);
+    writer.writeRepeatedText(51, value.ownerRecords);
+  },
+);
 
 export interface ServiceDeleted {
   readonly name: string;
 }
-export const serviceDeletedCodec: wire.MessageCodec<ServiceDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const serviceDeletedCodec: wire.MessageCodec<ServiceDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ServiceDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Used both in the log and in the state. */
 export interface HostGroup {
@@ -91,19 +190,51 @@ export interface HostGroup {
   /** Whether hosts were invited. A group without hosts ends with its last service. */
   readonly hasHosts: boolean;
 }
-export const hostGroupCodec: wire.MessageCodec<HostGroup> = wire.message({
-  name: wire.text(1),
-  services: wire.repeatedText(2),
-  derived: wire.repeatedEmbed(3, derivedReferenceCodec),
-  hasHosts: wire.bool(4),
-});
+export const hostGroupCodec: wire.MessageCodec<HostGroup> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<HostGroup> = {
+      name: '',
+      services: [],
+      derived: [],
+      hasHosts: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.services); break;
+        case 3: reader.readRepeatedMessage(value.derived, derivedReferenceCodec); break;
+        case 4: value.hasHosts = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeRepeatedText(2, value.services);
+    writer.writeRepeatedMessage(3, value.derived, derivedReferenceCodec);
+    writer.writeBool(4, value.hasHosts);
+  },
+);
 
 export interface HostGroupDeleted {
   readonly name: string;
 }
-export const hostGroupDeletedCodec: wire.MessageCodec<HostGroupDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const hostGroupDeletedCodec: wire.MessageCodec<HostGroupDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<HostGroupDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** Limits the services of an identity group. Used both in the log and in the state. */
 export interface OwnerRecord {
@@ -119,21 +250,57 @@ export interface OwnerRecord {
   readonly tokenBoundCidrs: readonly string[];
   readonly tokenMaxTtlSeconds: number;
 }
-export const ownerRecordCodec: wire.MessageCodec<OwnerRecord> = wire.message({
-  name: wire.text(1),
-  groupId: wire.text(2),
-  placesJson: wire.text(3),
-  policies: wire.repeatedText(4),
-  tokenBoundCidrs: wire.repeatedText(5),
-  tokenMaxTtlSeconds: wire.uint(6),
-});
+export const ownerRecordCodec: wire.MessageCodec<OwnerRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OwnerRecord> = {
+      name: '',
+      groupId: '',
+      placesJson: '',
+      policies: [],
+      tokenBoundCidrs: [],
+      tokenMaxTtlSeconds: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.groupId = reader.readText(); break;
+        case 3: value.placesJson = reader.readText(); break;
+        case 4: reader.readRepeatedText(value.policies); break;
+        case 5: reader.readRepeatedText(value.tokenBoundCidrs); break;
+        case 6: value.tokenMaxTtlSeconds = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.groupId);
+    writer.writeText(3, value.placesJson);
+    writer.writeRepeatedText(4, value.policies);
+    writer.writeRepeatedText(5, value.tokenBoundCidrs);
+    writer.writeUint(6, value.tokenMaxTtlSeconds);
+  },
+);
 
 export interface OwnerDeleted {
   readonly name: string;
 }
-export const ownerDeletedCodec: wire.MessageCodec<OwnerDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const ownerDeletedCodec: wire.MessageCodec<OwnerDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<OwnerDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 /** A version of a secret in KV version 2. */
 export interface RevisionSecret {
@@ -148,14 +315,37 @@ export interface RevisionSecret {
   readonly version: number;
   readonly writtenMs: number;
 }
-export const revisionSecretCodec: wire.MessageCodec<RevisionSecret> = wire.message({
-  path: wire.text(1),
-  mount: wire.text(2),
-  name: wire.text(3),
-  createdMs: wire.uint(4),
-  version: wire.uint(5),
-  writtenMs: wire.uint(6),
-});
+export const revisionSecretCodec: wire.MessageCodec<RevisionSecret> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RevisionSecret> = {
+      path: '',
+      mount: '',
+      name: '',
+      createdMs: 0,
+      version: 0,
+      writtenMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.path = reader.readText(); break;
+        case 2: value.mount = reader.readText(); break;
+        case 3: value.name = reader.readText(); break;
+        case 4: value.createdMs = reader.readUint(); break;
+        case 5: value.version = reader.readUint(); break;
+        case 6: value.writtenMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.path);
+    writer.writeText(2, value.mount);
+    writer.writeText(3, value.name);
+    writer.writeUint(4, value.createdMs);
+    writer.writeUint(5, value.version);
+    writer.writeUint(6, value.writtenMs);
+  },
+);
 
 export interface Revision {
   readonly id: string;
@@ -174,48 +364,124 @@ export interface Revision {
   readonly haltedHost: string;
   readonly haltReason: string;
 }
-export const revisionCodec: wire.MessageCodec<Revision> = wire.message({
-  id: wire.text(1),
-  version: wire.uint(2),
-  deliveryJson: wire.text(3),
-  secrets: wire.repeatedEmbed(4, revisionSecretCodec),
-  needs: wire.repeatedText(5),
-  hasPassed: wire.bool(6),
-  isGood: wire.bool(7),
-  haltedHost: wire.text(8),
-  haltReason: wire.text(9),
-});
+export const revisionCodec: wire.MessageCodec<Revision> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Revision> = {
+      id: '',
+      version: 0,
+      deliveryJson: '',
+      secrets: [],
+      needs: [],
+      hasPassed: false,
+      isGood: false,
+      haltedHost: '',
+      haltReason: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: value.version = reader.readUint(); break;
+        case 3: value.deliveryJson = reader.readText(); break;
+        case 4: reader.readRepeatedMessage(value.secrets, revisionSecretCodec); break;
+        case 5: reader.readRepeatedText(value.needs); break;
+        case 6: value.hasPassed = reader.readBool(); break;
+        case 7: value.isGood = reader.readBool(); break;
+        case 8: value.haltedHost = reader.readText(); break;
+        case 9: value.haltReason = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeUint(2, value.version);
+    writer.writeText(3, value.deliveryJson);
+    writer.writeRepeatedMessage(4, value.secrets, revisionSecretCodec);
+    writer.writeRepeatedText(5, value.needs);
+    writer.writeBool(6, value.hasPassed);
+    writer.writeBool(7, value.isGood);
+    writer.writeText(8, value.haltedHost);
+    writer.writeText(9, value.haltReason);
+  },
+);
 
 /** The revisions that a service's hosts may run, oldest first. Used both in the log and in the state. */
 export interface ServiceRevisions {
   readonly name: string;
   readonly revisions: readonly Revision[];
 }
-export const serviceRevisionsCodec: wire.MessageCodec<ServiceRevisions> = wire.message({
-  name: wire.text(1),
-  revisions: wire.repeatedEmbed(2, revisionCodec),
-});
+export const serviceRevisionsCodec: wire.MessageCodec<ServiceRevisions> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<ServiceRevisions> = {
+      name: '',
+      revisions: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: reader.readRepeatedMessage(value.revisions, revisionCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeRepeatedMessage(2, value.revisions, revisionCodec);
+  },
+);
 
 export interface RolloutSlot {
   readonly host: string;
   readonly takenMs: number;
   readonly group: string;
 }
-export const rolloutSlotCodec: wire.MessageCodec<RolloutSlot> = wire.message({
-  host: wire.text(1),
-  takenMs: wire.uint(2),
-  group: wire.text(3),
-});
+export const rolloutSlotCodec: wire.MessageCodec<RolloutSlot> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RolloutSlot> = {
+      host: '',
+      takenMs: 0,
+      group: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.host = reader.readText(); break;
+        case 2: value.takenMs = reader.readUint(); break;
+        case 3: value.group = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.host);
+    writer.writeUint(2, value.takenMs);
+    writer.writeText(3, value.group);
+  },
+);
 
 export interface RolloutGroup {
   readonly name: string;
   /** The number of the group's hosts when the first one passed. */
   readonly hostCount: number;
 }
-export const rolloutGroupCodec: wire.MessageCodec<RolloutGroup> = wire.message({
-  name: wire.text(1),
-  hostCount: wire.uint(2),
-});
+export const rolloutGroupCodec: wire.MessageCodec<RolloutGroup> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RolloutGroup> = {
+      name: '',
+      hostCount: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.hostCount = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeUint(2, value.hostCount);
+  },
+);
 
 /** The slots of a service's last revision. Used both in the log and in the state. */
 export interface RolloutProgress {
@@ -227,13 +493,34 @@ export interface RolloutProgress {
   /** The host groups in which a host has passed. */
   readonly groups: readonly RolloutGroup[];
 }
-export const rolloutProgressCodec: wire.MessageCodec<RolloutProgress> = wire.message({
-  name: wire.text(1),
-  slots: wire.repeatedEmbed(2, rolloutSlotCodec),
-  passedCount: wire.uint(3),
-  hostCount: wire.uint(4),
-  groups: wire.repeatedEmbed(5, rolloutGroupCodec),
-});
+export const rolloutProgressCodec: wire.MessageCodec<RolloutProgress> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<RolloutProgress> = {
+      name: '',
+      slots: [],
+      passedCount: 0,
+      hostCount: 0,
+      groups: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: reader.readRepeatedMessage(value.slots, rolloutSlotCodec); break;
+        case 3: value.passedCount = reader.readUint(); break;
+        case 4: value.hostCount = reader.readUint(); break;
+        case 5: reader.readRepeatedMessage(value.groups, rolloutGroupCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeRepeatedMessage(2, value.slots, rolloutSlotCodec);
+    writer.writeUint(3, value.passedCount);
+    writer.writeUint(4, value.hostCount);
+    writer.writeRepeatedMessage(5, value.groups, rolloutGroupCodec);
+  },
+);
 
 export type ServiceFact =
   | ({ readonly type: 'serviceWritten' } & ServiceRecord)
@@ -244,7 +531,7 @@ export type ServiceFact =
   | ({ readonly type: 'ownerDeleted' } & OwnerDeleted)
   | ({ readonly type: 'revisionsWritten' } & ServiceRevisions)
   | ({ readonly type: 'rolloutProgressed' } & RolloutProgress);
-export const serviceFacts: wire.Codec<ServiceFact> = wire.createFactCodec({
+export const serviceFacts: wire.Codec<ServiceFact> = /* @__PURE__ */ wire.createFactCodec({
   serviceWritten: [1, serviceRecordCodec],
   serviceDeleted: [2, serviceDeletedCodec],
   hostGroupWritten: [3, hostGroupCodec],

@@ -27,38 +27,103 @@ export interface Webhook {
   /** See `IssuedToken.has_only_named_policies`. Since fact version 15. */
   readonly hasOnlyNamedPolicies: boolean;
 }
-export const webhookCodec: wire.MessageCodec<Webhook> = wire.message({
-  name: wire.text(1),
-  url: wire.text(2),
-  key: wire.secretBytes(3),
-  ca: wire.text(4),
-  types: wire.text(5),
-  pathPrefix: wire.text(6),
-  timeoutSeconds: wire.uint(7),
-  attemptsMax: wire.uint(8),
-  policies: wire.repeatedText(9),
-  entityId: wire.text(10),
-  links: wire.repeatedEmbed(11, linkCodec),
-  origin: wire.bytes(12),
-  hasOnlyNamedPolicies: wire.bool(13),
-});
+export const webhookCodec: wire.MessageCodec<Webhook> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Webhook> = {
+      name: '',
+      url: '',
+      key: wire.createEmptySecret(),
+      ca: '',
+      types: '',
+      pathPrefix: '',
+      timeoutSeconds: 0,
+      attemptsMax: 0,
+      policies: [],
+      entityId: '',
+      links: [],
+      origin: wire.noBytes,
+      hasOnlyNamedPolicies: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.url = reader.readText(); break;
+        case 3: value.key = reader.readSecret(); break;
+        case 4: value.ca = reader.readText(); break;
+        case 5: value.types = reader.readText(); break;
+        case 6: value.pathPrefix = reader.readText(); break;
+        case 7: value.timeoutSeconds = reader.readUint(); break;
+        case 8: value.attemptsMax = reader.readUint(); break;
+        case 9: reader.readRepeatedText(value.policies); break;
+        case 10: value.entityId = reader.readText(); break;
+        case 11: reader.readRepeatedMessage(value.links, linkCodec); break;
+        case 12: value.origin = reader.readBytes(); break;
+        case 13: value.hasOnlyNamedPolicies = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeText(2, value.url);
+    writer.writeSecret(3, value.key);
+    writer.writeText(4, value.ca);
+    writer.writeText(5, value.types);
+    writer.writeText(6, value.pathPrefix);
+    writer.writeUint(7, value.timeoutSeconds);
+    writer.writeUint(8, value.attemptsMax);
+    writer.writeRepeatedText(9, value.policies);
+    writer.writeText(10, value.entityId);
+    writer.writeRepeatedMessage(11, value.links, linkCodec);
+    writer.writeBytes(12, value.origin);
+    writer.writeBool(13, value.hasOnlyNamedPolicies);
+  },
+);
 
 export interface WebhookWritten {
   readonly webhook: Webhook | undefined;
   /** Time of the last snapshot restore, or 0 if there was none. */
   readonly restoredMs: number;
 }
-export const webhookWrittenCodec: wire.MessageCodec<WebhookWritten> = wire.message({
-  webhook: wire.embed(1, webhookCodec),
-  restoredMs: wire.uint(2),
-});
+export const webhookWrittenCodec: wire.MessageCodec<WebhookWritten> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<WebhookWritten> = {
+      webhook: undefined,
+      restoredMs: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.webhook = reader.readMessage(webhookCodec); break;
+        case 2: value.restoredMs = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeMessage(1, value.webhook, webhookCodec);
+    writer.writeUint(2, value.restoredMs);
+  },
+);
 
 export interface WebhookDeleted {
   readonly name: string;
 }
-export const webhookDeletedCodec: wire.MessageCodec<WebhookDeleted> = wire.message({
-  name: wire.text(1),
-});
+export const webhookDeletedCodec: wire.MessageCodec<WebhookDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<WebhookDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
 
 export interface Progress {
   /** Log index up to which this webhook has processed all events. */
@@ -84,34 +149,82 @@ export interface Progress {
   readonly failedMs: number;
   readonly error: string;
 }
-export const progressCodec: wire.MessageCodec<Progress> = wire.message({
-  index: wire.uint(1),
-  count: wire.uint(2),
-  restoredMs: wire.uint(3),
-  delivered: wire.uint(4),
-  dropped: wire.uint(5),
-  gaps: wire.uint(6),
-  attempts: wire.uint(7),
-  retryAtMs: wire.uint(8),
-  deliveredMs: wire.uint(9),
-  failedMs: wire.uint(10),
-  error: wire.text(11),
-});
+export const progressCodec: wire.MessageCodec<Progress> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<Progress> = {
+      index: 0,
+      count: 0,
+      restoredMs: 0,
+      delivered: 0,
+      dropped: 0,
+      gaps: 0,
+      attempts: 0,
+      retryAtMs: 0,
+      deliveredMs: 0,
+      failedMs: 0,
+      error: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.index = reader.readUint(); break;
+        case 2: value.count = reader.readUint(); break;
+        case 3: value.restoredMs = reader.readUint(); break;
+        case 4: value.delivered = reader.readUint(); break;
+        case 5: value.dropped = reader.readUint(); break;
+        case 6: value.gaps = reader.readUint(); break;
+        case 7: value.attempts = reader.readUint(); break;
+        case 8: value.retryAtMs = reader.readUint(); break;
+        case 9: value.deliveredMs = reader.readUint(); break;
+        case 10: value.failedMs = reader.readUint(); break;
+        case 11: value.error = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeUint(1, value.index);
+    writer.writeUint(2, value.count);
+    writer.writeUint(3, value.restoredMs);
+    writer.writeUint(4, value.delivered);
+    writer.writeUint(5, value.dropped);
+    writer.writeUint(6, value.gaps);
+    writer.writeUint(7, value.attempts);
+    writer.writeUint(8, value.retryAtMs);
+    writer.writeUint(9, value.deliveredMs);
+    writer.writeUint(10, value.failedMs);
+    writer.writeText(11, value.error);
+  },
+);
 
 export interface WebhookAdvanced {
   readonly name: string;
   readonly progress: Progress | undefined;
 }
-export const webhookAdvancedCodec: wire.MessageCodec<WebhookAdvanced> = wire.message({
-  name: wire.text(1),
-  progress: wire.embed(2, progressCodec),
-});
+export const webhookAdvancedCodec: wire.MessageCodec<WebhookAdvanced> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<WebhookAdvanced> = {
+      name: '',
+      progress: undefined,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.progress = reader.readMessage(progressCodec); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeMessage(2, value.progress, progressCodec);
+  },
+);
 
 export type WebhookFact =
   | ({ readonly type: 'webhookWritten' } & WebhookWritten)
   | ({ readonly type: 'webhookDeleted' } & WebhookDeleted)
   | ({ readonly type: 'webhookAdvanced' } & WebhookAdvanced);
-export const webhookFacts: wire.Codec<WebhookFact> = wire.createFactCodec({
+export const webhookFacts: wire.Codec<WebhookFact> = /* @__PURE__ */ wire.createFactCodec({
   webhookWritten: [1, webhookWrittenCodec],
   webhookDeleted: [2, webhookDeletedCodec],
   webhookAdvanced: [3, webhookAdvancedCodec],
@@ -120,6 +233,19 @@ export const webhookFacts: wire.Codec<WebhookFact> = wire.createFactCodec({
 export interface WebhookNames {
   readonly names: readonly string[];
 }
-export const webhookNamesCodec: wire.MessageCodec<WebhookNames> = wire.message({
-  names: wire.repeatedText(1),
-});
+export const webhookNamesCodec: wire.MessageCodec<WebhookNames> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<WebhookNames> = {
+      names: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: reader.readRepeatedText(value.names); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeRepeatedText(1, value.names);
+  },
+);
