@@ -59,6 +59,11 @@ function normalize(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, normalize(field)]));
 }
 
+/** protobufjs would order the fields by number. */
+function encodeInDeclarationOrder(type: protobuf.Type, value: { readonly [name: string]: unknown }): Buffer {
+  return Buffer.concat(type.fieldsArray.map(({ name }) => type.encode({ [name]: value[name] }).finish()));
+}
+
 const packages = loadStoredPackages().map((scope) => ({
   path: outputPath(scope),
   types: scope.nestedArray.filter((node) => node instanceof protobuf.Type).filter((type) => !type.oneofs?.['fact']),
@@ -73,7 +78,7 @@ it.each(packages)('$path agrees with protobufjs', async ({ path, types }) => {
   for (const type of types) {
     const codec = codecs[codecName(type)] ?? expect.unreachable(type.name);
     for (const { ours, reference } of await fc.sample(generateMessage(type), { seed: 136, numRuns: 8 })) {
-      const expected = Buffer.from(type.encode(Object(reference)).finish());
+      const expected = encodeInDeclarationOrder(type, Object(reference));
       const encoded = codec.encode(ours);
       expect(normalize(codec.decode(expected)), type.name).toEqual(normalize(ours));
       expect(encoded.toString('hex'), type.name).toEqual(expected.toString('hex'));
