@@ -10,7 +10,14 @@ import {
   settingsKey,
   secretVersionStorageKey,
 } from './keys.ts';
-import { isDeletedOrDestroyed, readKvConfig, readMetadata, readSecretSettings } from './records.ts';
+import { EncodedVersions } from './encoded-versions.ts';
+import {
+  isDeletedOrDestroyed,
+  readEncodedVersions,
+  readKvConfig,
+  readMetadata,
+  readSecretSettings,
+} from './records.ts';
 import {
   kvConfigCodec,
   type KvFact,
@@ -88,30 +95,34 @@ function writeSecret(
   const { path, data, author, references } = written;
   const config = readKvConfig(state);
   const settings = readSecretSettings(state, path);
-  const before = readOrInitMetadata(state, path, timeMs);
+  const earlier = readEncodedVersions(state, path);
+  const before = earlier?.decodeWithoutVersions() ?? createMetadata(timeMs);
   const version: SecretVersion = {
     version: before.currentVersion + 1,
     createdMs: timeMs,
     deletionMs: computeDeletionMs(state, path, timeMs),
     isDestroyed: false,
     author,
-    origin: hasRotation(settings) ? findValueOrigin(state, written, before.versions) : undefined,
+    origin: hasRotation(settings)
+      ? findValueOrigin(state, written, readMetadata(state, path)?.versions ?? [])
+      : undefined,
     hasReferences: references !== undefined,
   };
   const retainCount = countRetainedVersions(config, settings, factVersion);
-  const versions = [...before.versions, version];
-  const pruned = versions.splice(0, Math.max(0, versions.length - retainCount));
-  for (const old of pruned) deleteVersion(state, path, old);
+  const prunedCount = Math.max(0, (earlier?.count ?? 0) + 1 - retainCount);
+  const oldest = prunedCount === 0 ? [] : (earlier?.decodeOldest(prunedCount + 1) ?? []);
+  for (const old of oldest.slice(0, prunedCount)) deleteVersion(state, path, old);
   state.put(secretVersionStorageKey(path, version.version), data);
   if (references !== undefined) state.put(referencesKey(path, version.version), references);
-  putMetadata(state, path, {
+  const after = {
     ...before,
     updatedMs: timeMs,
     currentVersion: version.version,
-    oldestVersion: pruned.length === 0 ? before.oldestVersion : (versions[0]?.version ?? version.version),
-    versions,
+    oldestVersion: prunedCount === 0 ? before.oldestVersion : (oldest[prunedCount] ?? version).version,
+    versions: [version],
     fieldLoss: written.fieldLoss,
-  });
+  };
+  putMetadata(state, path, after, earlier?.sliceFrom(prunedCount));
   return formatVersionMetadata(version, settings);
 }
 
@@ -212,11 +223,17 @@ function deleteVersion(state: WritableState, path: string, version: SecretVersio
 }
 
 function readOrInitMetadata(state: WritableState, path: string, timeMs: number): SecretMetadata {
-  return readMetadata(state, path) ?? { ...secretMetadataCodec.initial, createdMs: timeMs, updatedMs: timeMs };
+  return readMetadata(state, path) ?? createMetadata(timeMs);
 }
 
-function putMetadata(state: WritableState, path: string, metadata: SecretMetadata): void {
-  state.put(metadataKey(path), secretMetadataCodec.encode(metadata));
+function createMetadata(timeMs: number): SecretMetadata {
+  return { ...secretMetadataCodec.initial, createdMs: timeMs, updatedMs: timeMs };
+}
+
+/** @param earlier - Encoded versions that precede those of `metadata`. */
+function putMetadata(state: WritableState, path: string, metadata: SecretMetadata, earlier?: Uint8Array): void {
+  const encoded = secretMetadataCodec.encode(metadata);
+  state.put(metadataKey(path), earlier === undefined ? encoded : new EncodedVersions(encoded).prepend(earlier));
 }
 
 /** Returns the time at which `delete_version_after` deletes a version that is stored at `timeMs`, or 0 for never. */

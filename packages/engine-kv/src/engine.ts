@@ -31,7 +31,7 @@ import { importFields, importVersions } from './import-versions.ts';
 import { secretDepthMax } from './limits.ts';
 import { listWithMetadata, listSecretsFields, listSecrets, listSecretsRecursively } from './list-secrets.ts';
 import { readSecret, readSubkeys, revalidateSecret } from './read-secret.ts';
-import { readMetadata } from './records.ts';
+import { metadataKey } from './keys.ts';
 import { buildRecursiveListReply } from './replies.ts';
 import { patchSecretMetadata, readSecretMetadata, removeSecret, writeSecretMetadata } from './secret-metadata.ts';
 import { pathField } from './secret-path.ts';
@@ -82,7 +82,7 @@ const metadataFields = {
 
 function exists(call: Call, fields: { readonly path: string }): boolean {
   dependOnMoves(call.state, fields.path);
-  return readMetadata(call.state, fields.path) !== undefined;
+  return call.state.get(metadataKey(fields.path)) !== undefined;
 }
 
 const secretRoutes: readonly Route<KvFact>[] = [

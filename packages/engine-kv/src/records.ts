@@ -12,6 +12,7 @@ import {
   secretSettingsCodec,
   type SecretVersion,
 } from './facts.generated.ts';
+import { EncodedVersions } from './encoded-versions.ts';
 import { configKey, metadataKey, referencesKey, settingsKey } from './keys.ts';
 
 type PointState = Pick<ReadableState, 'get' | 'rewoundMs'>;
@@ -27,6 +28,15 @@ export function readMetadata(state: PointState, path: string): SecretMetadata | 
   const rewoundMs = state.rewoundMs(metadataKey(path));
   if (rewoundMs === 0) return metadata;
   return { ...metadata, versions: metadata.versions.map((one) => shiftFieldsBack(one, ['deletionMs'], rewoundMs)) };
+}
+
+/** Like `readMetadata`, for a caller that needs few of the versions. */
+export function readEncodedVersions(state: PointState, path: string): EncodedVersions | undefined {
+  const key = metadataKey(path);
+  const stored = state.get(key);
+  if (stored === undefined) return undefined;
+  const shifted = state.rewoundMs(key) === 0 ? undefined : readMetadata(state, path);
+  return new EncodedVersions(shifted === undefined ? stored : secretMetadataCodec.encode(shifted));
 }
 
 /** Returns the references of a version that is not destroyed. */

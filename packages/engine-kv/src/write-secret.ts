@@ -7,7 +7,14 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { Author, KvFact } from './facts.generated.ts';
 import { requireSecretVersion, requireVersionReferences } from './read-secret.ts';
-import { isDeletedOrDestroyed, readKvConfig, readMetadata, readReferences, readSecretSettings } from './records.ts';
+import {
+  isDeletedOrDestroyed,
+  readEncodedVersions,
+  readKvConfig,
+  readMetadata,
+  readReferences,
+  readSecretSettings,
+} from './records.ts';
 import { decodeSecret, encodeSecret } from './secret-json.ts';
 import { requireSecretPath } from './secret-path.ts';
 import type { ImpliedRequest } from '@lockstep/contract/implied-request';
@@ -168,7 +175,7 @@ function decideWrite(
  */
 function isCheapToWrite(call: Call, path: string): boolean {
   const state = ignoreConflicts(call.state, 'the result affects only when the write is proposed');
-  const count = readMetadata(state, path)?.versions.length ?? 0;
+  const count = readEncodedVersions(state, path)?.count ?? 0;
   const settings = readSecretSettings(state, path);
   // Concurrent writes do not conflict, so the list can reach its limit before this write is applied.
   const retainCount = countRetainedVersions(readKvConfig(state), settings, call.factVersion);
@@ -200,6 +207,6 @@ function requireCas(call: Call, path: string, cas: number | undefined): void {
   const isRequired = readKvConfig(state).isCasRequired || readSecretSettings(state, path).isCasRequired;
   if (isRequired && cas === undefined)
     throw new LockstepError('failed-precondition', 'check-and-set parameter required for this call');
-  if (cas !== undefined && cas !== (readMetadata(state, path)?.currentVersion ?? 0))
+  if (cas !== undefined && cas !== (readEncodedVersions(state, path)?.decodeWithoutVersions().currentVersion ?? 0))
     throw new LockstepError('failed-precondition', 'check-and-set parameter did not match the current version');
 }
