@@ -86,7 +86,7 @@ export class StateOverlay<Mount = MountId> {
       writes.set(key, [...earlier, { step, value, version: value === undefined ? 0 : this.#version-- }]);
     };
     const { get, rewoundMs } = ignoreConflicts(this.read(mount), 'apply repeats these reads at the commit');
-    return { get, rewoundMs, put, delete: (key) => put(key), wake: () => {}, setCondition: () => {} };
+    return { get, rewoundMs, put, putNew: put, delete: (key) => put(key), wake: () => {}, setCondition: () => {} };
   }
 }
 

@@ -36,6 +36,12 @@ export interface WritableState {
   readonly get: (key: string) => Uint8Array | undefined;
   readonly rewoundMs: ReadableState['rewoundMs'];
   readonly put: (key: string, value: Uint8Array) => void;
+  /**
+   * Like `put`, for a key that is certainly absent, such as an index key with the ID of a record that `get` has just
+   * found absent. It saves the database read with which `put` finds the value that it replaces.
+   * If the key is stored, the state digest becomes wrong, and every node reports corruption.
+   */
+  readonly putNew: (key: string, value: Uint8Array) => void;
   readonly delete: (key: string) => void;
   /**
    * Sets a timer that calls the engine's `due` handler with `key` at `atMs` (epoch milliseconds), replacing any earlier

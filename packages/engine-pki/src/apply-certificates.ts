@@ -9,12 +9,15 @@ import { type Certificate, certificateCodec } from './facts.generated.ts';
 
 export function applyCertificateIssued(state: WritableState, fact: CertificateIssued): JsonObject {
   const { serial, issuerId, notAfterSeconds, role, names } = fact;
+  // A role's certificate has a random serial, whose index keys exist only with its record. An import has no role.
+  const isNew = role !== '-' && state.get(key.certificateStorageKey(serial)) === undefined;
+  const putIndexKey = isNew ? state.putNew : state.put;
   putCertificate(state, serial, { ...fact, revokedAtMs: undefined, revocation: 0 });
   // Return the serial number, so that a retry with the same idempotency key can revoke this certificate.
   const result = { issued: serial };
   if (role === '') return result;
-  state.put(key.certificateIndexKey(issuerId, role, { notAfterSeconds, serial }), emptyValue);
-  for (const name of names) state.put(key.nameIndexKey(name, serial), emptyValue);
+  putIndexKey(key.certificateIndexKey(issuerId, role, { notAfterSeconds, serial }), emptyValue);
+  for (const name of names) putIndexKey(key.nameIndexKey(name, serial), emptyValue);
   adjustCounter(state, key.expiringCountStorageKey(notAfterSeconds), 1);
   return result;
 }

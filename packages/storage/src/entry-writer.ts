@@ -121,8 +121,14 @@ export class LogEntryWriteBuffer {
     const state: WritableState = {
       get: (key) => this.#read(prefix + key),
       rewoundMs: (key) => readRewoundMs(this.mount(internalMountId), () => this.version(mount, key)),
-      put: (key, value) => this.#put(mount, prefix, key, value),
-      delete: (key) => this.#write(mount, prefix, key, undefined),
+      put: (key, value) => this.#put(mount, key, prefix + key, value),
+      putNew: (key, value) => {
+        const fullKey = prefix + key;
+        // A key that this entry has deleted may still be stored.
+        if (!this.#writes.has(fullKey)) this.#previous.assumeAbsent(fullKey);
+        this.#put(mount, key, fullKey, value);
+      },
+      delete: (key) => this.#write(mount, key, prefix + key, undefined),
       wake: (key, atMs) => setJobRunTime(this.mount(internalMountId), { mount, key }, atMs),
       setCondition: (path, condition) => setMountCondition(this.mount(internalMountId), { mount, path }, condition),
     };
@@ -191,19 +197,18 @@ export class LogEntryWriteBuffer {
     return written === undefined ? this.#previous.readValue(fullKey) : written.value;
   }
 
-  #put(mount: MountId, prefix: string, key: string, value: Uint8Array): void {
+  #put(mount: MountId, key: string, fullKey: string, value: Uint8Array): void {
     if (value.length > stateValueBytesMax)
       throw new LockstepError(
         'too-large',
         `a state value must be at most ${stateValueBytesMax} bytes, got ${value.length}`,
       );
-    this.#write(mount, prefix, key, value);
+    this.#write(mount, key, fullKey, value);
   }
 
-  #write(mount: MountId, prefix: string, key: string, value: Uint8Array | undefined): void {
+  #write(mount: MountId, key: string, fullKey: string, value: Uint8Array | undefined): void {
     validateStateKey(key);
     this.countWork(value);
-    const fullKey = prefix + key;
     if (this.#savepoint !== undefined) this.#undo.push({ mount, key, fullKey, before: this.#writes.get(fullKey) });
     this.#writes.set(fullKey, { value });
   }

@@ -59,6 +59,11 @@ export class PreviousValues {
     return record;
   }
 
+  /** Records that a key is absent, without a lookup. */
+  assumeAbsent(fullKey: string): void {
+    if (!this.#records.has(fullKey)) this.#records.set(fullKey, undefined);
+  }
+
   /** Returns a value's size, or undefined if the key is absent. */
   readBytes(fullKey: string): number | undefined {
     const record = this.find(fullKey);

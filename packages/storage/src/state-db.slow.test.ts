@@ -161,6 +161,21 @@ describe('applyEntry', () => {
     expect(text(getKvState(state).get('kept'))).toBe('first');
   });
 
+  it('gives `putNew` the digest of `put`, also for a key that the entry has deleted', async () => {
+    const digests = [];
+    for (const method of ['put', 'putNew'] as const) {
+      const state = await open(createDirectory());
+      put(state, { deleted: 'one' });
+      apply(state, (writer) => {
+        writer.mount(kv).delete('deleted');
+        for (const key of ['deleted', 'new', 'new']) writer.mount(kv)[method](key, Buffer.from('two'));
+      });
+      expect(text(getKvState(state).get('new'))).toBe('two');
+      digests.push(state.integrity.digestAt(2) ?? expect.unreachable());
+    }
+    expect(digests[1]).toEqual(digests[0]);
+  });
+
   it('has no effect if the callback throws', async () => {
     const state = await open(createDirectory());
     const boom = new Error('boom');

@@ -92,6 +92,12 @@ export const mutants: readonly MutantRow[] = [
     ['/proven-members.ts', 'consensus.problems.hasEverProvenKeys(node)', 'true'],
   ],
   [
+    'stored-key-put-as-new',
+    'kv',
+    'new-key-is-stored',
+    ['/engine-kv/src/apply.ts', 'state.put(metadataKey(path),', 'state.putNew(metadataKey(path),'],
+  ],
+  [
     'nondeterministic-apply',
     'kv@three-nodes',
     'replicas-differ',

@@ -22,6 +22,12 @@ patchSources([
     from: 'const startMs = performance.now();',
     to: publish('unmeasured-work', 'options.skipsProposalWindow ? machine.dryRun(transaction).work : 0'),
   },
+  // workloads/replicas.ts checks the keys of `putNew`.
+  {
+    module: '/storage/src/previous-values.ts',
+    from: 'assumeAbsent(fullKey: string): void {',
+    to: publish('new-key', "{ fullKey, isStored: this.#state.load(fullKey, 'bypass') !== undefined }"),
+  },
   // workloads/kept-results.ts compares each result that a delivery reuses with a new one.
   {
     module: '/delivery/result-cache.ts',

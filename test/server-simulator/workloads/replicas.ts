@@ -1,4 +1,6 @@
 // Invariant: nodes that have applied the same entries store the same records. The nodes' own digests are not consulted.
+// Invariant: `putNew` replaces no stored record.
+import { subscribe } from 'node:diagnostics_channel';
 import { appliedIndexStorageKey, stateStorageKeyPrefix } from '@lockstep/storage/state-key';
 import { decryptStateValue } from '@lockstep/storage/stored-value';
 import { findState, getContext, type Machine } from '../cluster.ts';
@@ -6,10 +8,20 @@ import { sleep } from '../platform/virtual-time.ts';
 import type { Workload } from '../workload.ts';
 import { minuteMs } from '../world.ts';
 
+const replacedKeys = new Set<string>();
+
+// platform/patches.ts publishes to this channel.
+subscribe('simulation.new-key', (message) => {
+  const { fullKey, isStored } = message as { fullKey: string; isStored: boolean };
+  if (isStored) replacedKeys.add(fullKey);
+});
+
 export const workload: Workload = {
   isAlways: true,
   setUp: async ({ cluster: { machines }, fail }) => {
+    replacedKeys.clear();
     const check = async (): Promise<void> => {
+      for (const key of replacedKeys) fail('new-key-is-stored', key);
       if (machines.length === 1) return;
       const listIndexes = () => machines.map((one) => findState(one)?.values.get(appliedIndexStorageKey)?.join());
       for (const deadlineMs = performance.now() + minuteMs; new Set(listIndexes()).size > 1; await sleep(20))

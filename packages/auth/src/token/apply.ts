@@ -124,17 +124,24 @@ function queueDependents(state: WritableState, { id, namespaces }: DependentsQue
 }
 
 function issue(state: WritableState, record: TokenRecord): JsonObject {
+  // The index keys of a token exist only with its record.
+  const putIndexKey = state.get(tokenStorageKey(record.id)) === undefined ? state.putNew : state.put;
   state.put(tokenStorageKey(record.id), encodeTokenRecord(record));
-  state.put(accessorIndexKey(decodeNamespaceId(record.namespace), record.accessor), Buffer.from(record.id));
-  if (record.expiresMs > 0) state.put(expiryIndexKey(record.expiresMs, record.id), emptyValue);
-  index(state, record);
+  putIndexKey(accessorIndexKey(decodeNamespaceId(record.namespace), record.accessor), Buffer.from(record.id));
+  if (record.expiresMs > 0) putIndexKey(expiryIndexKey(record.expiresMs, record.id), emptyValue);
+  index(state, record, putIndexKey);
   countChild(state, record);
   return { issuedTokenId: record.id, accessor: record.accessor };
 }
 
-function index(state: WritableState, { id, parentId, loginMount }: TokenRecord): void {
-  if (loginMount !== '') state.put(tokensByAuthMountPrefix(loginMount) + id, emptyValue);
+function index(
+  state: WritableState,
+  { id, parentId, loginMount }: TokenRecord,
+  putIndexKey: WritableState['put'],
+): void {
+  if (loginMount !== '') putIndexKey(tokensByAuthMountPrefix(loginMount) + id, emptyValue);
   if (parentId === '') return;
+  // An operator can choose the same ID for another child, so this key need not be new.
   state.put(childTokensPrefix(parentId) + id, emptyValue);
   state.put(tokenHasDependentsStorageKey(parentId), emptyValue);
 }

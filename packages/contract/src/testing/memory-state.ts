@@ -47,6 +47,7 @@ export class MemoryState {
       get: (key) => (writes.has(key) ? writes.get(key) : this.#values.get(key)?.value),
       rewoundMs: (key) => (writes.has(key) ? 0 : this.readable.rewoundMs(key)),
       put: (key, value) => void writes.set(key, value),
+      putNew: (key, value) => void writes.set(key, value),
       delete: (key) => void writes.set(key, undefined),
       wake: (key, atMs) => void wakes.set(key, atMs),
       // Only a server reads conditions.

@@ -16,6 +16,7 @@ test('returns no partial list after an overflow, and deletes all keys when the j
     delete: (key) => void values.delete(key),
     wake: () => expect.unreachable(),
     rewoundMs: () => 0,
+    putNew: () => expect.unreachable(),
     setCondition: () => expect.unreachable(),
   };
   startWriteJournal(state, 'secret/', 'id');

@@ -33,6 +33,7 @@ test('retains the latest recoveries up to the limit', () => {
     put: (key: string, value: Uint8Array) => void stored.set(key, value),
     wake: () => expect.unreachable(),
     rewoundMs: () => 0,
+    putNew: () => expect.unreachable(),
     setCondition: () => expect.unreachable(),
     delete: () => expect.unreachable(),
   };
