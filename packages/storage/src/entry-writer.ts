@@ -2,7 +2,8 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { MountId } from '@lockstep/contract/ids';
 import type { WritableState } from '@lockstep/contract/state';
 import { stateValueBytesMax } from './limits.ts';
-import { validateStateKey, mountPrefix } from './state-key.ts';
+import type { FullKeyTable } from './full-keys.ts';
+import { validateStateKey } from './state-key.ts';
 import { type PreviousRecord, type PreviousState, PreviousValues } from './previous-values.ts';
 import { internalMountId } from './mounts.ts';
 import { setMountCondition } from './condition-index.ts';
@@ -47,13 +48,14 @@ export class LogEntryWriteBuffer {
   readonly #previous: PreviousValues;
   readonly #writes = new Map<string, BufferedWrite>();
   readonly #mounts = new Map<string, WritableState>();
-  readonly #prefixes = new Map<MountId, string>();
+  readonly #keys: FullKeyTable;
   readonly #undo: UndoRecord[] = [];
   #savepoint: number | undefined;
   #work = 0;
   #workAtYield = 0;
 
-  constructor(version: number, state: PreviousState) {
+  constructor(version: number, state: PreviousState, keys: FullKeyTable) {
+    this.#keys = keys;
     this.#version = version;
     this.#previous = new PreviousValues(state, (value) => this.countWork(value));
   }
@@ -117,9 +119,9 @@ export class LogEntryWriteBuffer {
   mount(mount: MountId): WritableState {
     const cached = this.#mounts.get(mount);
     if (cached !== undefined) return cached;
-    const prefix = this.#getPrefix(mount);
+    const { prefix, getFullKey } = this.#keys.forMount(mount);
     const state: WritableState = {
-      get: (key) => this.#read(prefix + key),
+      get: (key) => this.#read(getFullKey(key)),
       rewoundMs: (key) => readRewoundMs(this.mount(internalMountId), () => this.version(mount, key)),
       put: (key, value) => this.#put(mount, key, prefix + key, value),
       putNew: (key, value) => {
@@ -156,7 +158,7 @@ export class LogEntryWriteBuffer {
 
   /** Returns a key's version, including this entry's writes, or 0 if the key is absent. */
   version(mount: MountId, key: string): number {
-    const fullKey = this.#getPrefix(mount) + key;
+    const fullKey = this.#keys.forMount(mount).getFullKey(key);
     const written = this.#writes.get(fullKey);
     if (written !== undefined) return written.value === undefined ? 0 : this.#version;
     return this.before(fullKey)?.version ?? 0;
@@ -181,14 +183,6 @@ export class LogEntryWriteBuffer {
     for (const [fullKey, cell] of this.#previous.records)
       if (cell === undefined && !this.#writes.has(fullKey)) absent.push(fullKey);
     return absent;
-  }
-
-  #getPrefix(mount: MountId): string {
-    const cached = this.#prefixes.get(mount);
-    if (cached !== undefined) return cached;
-    const prefix = mountPrefix(mount);
-    this.#prefixes.set(mount, prefix);
-    return prefix;
   }
 
   #read(fullKey: string): Uint8Array | undefined {

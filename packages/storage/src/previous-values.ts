@@ -50,7 +50,8 @@ export class PreviousValues {
   }
 
   find(fullKey: string): PreviousRecord | undefined {
-    if (this.#records.has(fullKey)) return this.#records.get(fullKey);
+    const known = this.#records.get(fullKey);
+    if (known !== undefined || this.#records.has(fullKey)) return known;
     const isFull = this.#retainedBytes >= retainedValueBytesMax;
     // A large deletion would otherwise displace the values that requests read.
     const cell = this.#load(fullKey, isFull ? 'bypass' : 'add');

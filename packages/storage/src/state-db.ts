@@ -8,12 +8,13 @@ import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import type { ActiveDatabase } from './active-database.ts';
 import { DiskBudget } from './disk-budget.ts';
 import { LogEntryWriteBuffer } from './entry-writer.ts';
+import { FullKeyTable } from './full-keys.ts';
 import { StateValueReader } from './state-value-reader.ts';
 import { cachedMountStatesMax } from './limits.ts';
 import { listKeysInRange } from './range-keys.ts';
 import { packEntryWrites, type ReplicaLink } from './replica-link.ts';
 import { type ReceivedChunk, SnapshotReceiver } from './snapshot-receiver.ts';
-import { getValueBytes } from './previous-values.ts';
+import { getValueBytes, type PreviousState } from './previous-values.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 import { SpaceShortageTracker } from './space-shortage.ts';
 import { buildDatabase, type NewDatabase } from './state-builder.ts';
@@ -29,7 +30,7 @@ import {
 } from './state-directory.ts';
 import { CorruptionMarker } from './corruption-marker.ts';
 import { StateIntegrityTracker } from './state-integrity.ts';
-import { lastStorageKey, mountPrefix } from './state-key.ts';
+import { lastStorageKey } from './state-key.ts';
 import type { SealConfigRecord, LastRestoreRecord } from './state-records.ts';
 import type { StateDbOptions } from './state-options.ts';
 import type { StateView } from './state-view.ts';
@@ -78,6 +79,7 @@ export class StateDb {
   readonly sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   readonly #mounts = new Map<string, ReadableState>();
+  readonly #keys = new FullKeyTable();
   #replicas: readonly ReplicaLink[] = [];
   #database: ActiveDatabase;
   /** Highest number that a database has had since the state was opened. */
@@ -188,10 +190,10 @@ export class StateDb {
   mountState(mount: MountId): ReadableState {
     const cached = this.#mounts.get(mount);
     if (cached !== undefined) return cached;
-    const prefix = mountPrefix(mount);
+    const { prefix, getFullKey } = this.#keys.forMount(mount);
     const state: ReadableState = {
-      get: (key) => this.#read(prefix + key)?.value,
-      version: (key) => this.#read(prefix + key)?.version ?? 0,
+      get: (key) => this.#read(getFullKey(key))?.value,
+      version: (key) => this.#read(getFullKey(key))?.version ?? 0,
       rewoundMs: (key) => readRewoundMs(this.mountState(internalMountId), () => state.version(key)),
       keys: (range) => this.#listKeys(prefix, range),
     };
@@ -220,21 +222,23 @@ export class StateDb {
    */
   beginEntry(index: LogIndex): LogEntryWriteBuffer {
     this.#requireWritable(index);
-    return new LogEntryWriteBuffer(this.#getVersion(index), {
+    const previous: PreviousState = {
       load: (fullKey, cache) => this.#loadForApply(fullKey, cache),
       hash: (fullKey, cell) => this.integrity.hashRecord(this.#requireWritable(index).hashKey, fullKey, cell),
-    });
+    };
+    return new LogEntryWriteBuffer(this.#getVersion(index), previous, this.#keys);
   }
 
   /**
    * Returns a buffer whose writes are never stored. Its reads fail like those of a request, and do not stop the node.
    */
   beginDryRun(): LogEntryWriteBuffer {
-    return new LogEntryWriteBuffer(this.#getVersion(this.#applied + 1), {
+    const previous: PreviousState = {
       load: (fullKey, cache) => this.#values.load(fullKey, cache),
       // Only a stored entry changes the digest.
       hash: () => emptyValue,
-    });
+    };
+    return new LogEntryWriteBuffer(this.#getVersion(this.#applied + 1), previous, this.#keys);
   }
 
   /**
@@ -329,11 +333,13 @@ export class StateDb {
   /** Evicts the cached values that were not used since the previous call. */
   evictIdlePlaintext(): void {
     this.#values.evictIdle();
+    this.#keys.clear();
   }
 
   /** Clears cached plaintext and the secret key used for state digests. Called when the node is sealed. */
   clearPlaintext(): void {
     this.#values.clear();
+    this.#keys.clear();
     this.integrity.wipeKey();
     this.#views.dropKeys();
     this.#receiver.dropKeys();
