@@ -89,7 +89,7 @@ class DerivedKey {
 /** Encrypts a batch of records under one derived key. Do not reuse an instance for another batch. */
 export class RecordBatchEncryptor {
   readonly #derived: DerivedKey;
-  readonly #keyVersion: number;
+  readonly #purposeKey: VersionedSubkey;
   readonly #head: Buffer;
   readonly #aad: AeadAdditionalDataBuilder;
   readonly #nonce = Buffer.alloc(12);
@@ -104,13 +104,21 @@ export class RecordBatchEncryptor {
     const { purposeKey, context, salt } = options;
     assert(salt.length === saltBytes, `a salt has ${saltBytes} bytes`);
     this.#derived = new DerivedKey(purposeKey.key, salt);
-    this.#keyVersion = purposeKey.version;
+    this.#purposeKey = purposeKey;
     this.#aad = toAdditionalData(context);
     this.#head = Buffer.allocUnsafeSlow(counterOffset);
     this.#head[0] = formatVersion;
     this.#head.writeUInt32BE(purposeKey.version, 1);
     this.#head.set(salt, saltOffset);
     this.#head.set(this.#derived.commit, commitmentOffset);
+  }
+
+  get recordCount(): number {
+    return this.#counter;
+  }
+
+  usesKey(purposeKey: VersionedSubkey | undefined): boolean {
+    return this.#purposeKey === purposeKey;
   }
 
   /**
@@ -127,7 +135,7 @@ export class RecordBatchEncryptor {
     this.#counter += 1;
     this.#nonce.writeUInt32BE(this.#counter, 8);
     const gcm = createCipheriv(cipher, this.#derived.key, this.#nonce, tagLength);
-    gcm.setAAD(this.#aad.build(this.#keyVersion, location));
+    gcm.setAAD(this.#aad.build(this.#purposeKey.version, location));
     const ciphertext = gcm.update(plaintext);
     gcm.final();
     const record = Buffer.allocUnsafe(bodyOffset + ciphertext.length + tagBytes);

@@ -12,6 +12,9 @@ import {
 import type { Keyring, KeyPurpose } from './keyring.ts';
 import type { Random } from './random.ts';
 
+/** Number of records from which a batch is not continued. It leaves nearly all of a derived key's nonces unused. */
+const continuedBatchRecordsMax = 1024;
+
 /** The keys of one purpose, from which another thread can build a `RecordDecryptor`. */
 export interface RecordDecryptionKeys {
   readonly context: RecordEncryptionContext;
@@ -60,6 +63,12 @@ export class RecordSealer {
     const useKey = this.#keyring.getPurposeKey(this.#use, version);
     assert(useKey !== undefined, 'the key version must exist in the keyring');
     return new RecordBatchEncryptor({ purposeKey: useKey, context: this.#context, salt: this.#random(saltBytes) });
+  }
+
+  /** Returns `batch` if it is small and has the key that `startBatch` would use, and otherwise a new batch. */
+  continueBatch(batch: RecordBatchEncryptor | undefined): RecordBatchEncryptor {
+    if (batch === undefined || batch.recordCount >= continuedBatchRecordsMax) return this.startBatch();
+    return batch.usesKey(this.#keyring.getPurposeKey(this.#use, this.#pinnedVersion)) ? batch : this.startBatch();
   }
 
   /** Decrypts a record. See `RecordDecryptor.open` for errors. */

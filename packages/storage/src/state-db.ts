@@ -4,6 +4,7 @@ import { LogIndex, type MountId } from '@lockstep/contract/ids';
 import { emptyValue, type KeyRange, type ReadableState } from '@lockstep/contract/state';
 import type { SnapshotSpaceShortage } from '@lockstep/core/peers/node-report';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
+import type { RecordBatchEncryptor } from '@lockstep/seal/aead';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import type { ActiveDatabase } from './active-database.ts';
 import { DiskBudget } from './disk-budget.ts';
@@ -80,6 +81,8 @@ export class StateDb {
   readonly #receiver: SnapshotReceiver;
   readonly #mounts = new Map<string, ReadableState>();
   readonly #keys = new FullKeyTable();
+  /** Encrypts the entries that share a batch of the write queue, so that they need only one derived key. */
+  #encryptor: RecordBatchEncryptor | undefined;
   #replicas: readonly ReplicaLink[] = [];
   #database: ActiveDatabase;
   /** Highest number that a database has had since the state was opened. */
@@ -249,7 +252,8 @@ export class StateDb {
   *storeEntry(index: LogIndex, writer: LogEntryWriteBuffer): Generator<void, void> {
     const { sealer, hashKey } = this.#requireWritable(index);
     const version = this.#getVersion(index);
-    const batch = sealer.startBatch();
+    const batch = sealer.continueBatch(this.#queue.hasWaitingBatch ? this.#encryptor : undefined);
+    this.#encryptor = batch;
     const stored = new Map<string, Uint8Array | undefined>();
     this.integrity.discardChanges();
     const writes = writer.writes();
@@ -336,10 +340,11 @@ export class StateDb {
     this.#keys.clear();
   }
 
-  /** Clears cached plaintext and the secret key used for state digests. Called when the node is sealed. */
+  /** Clears cached plaintext and the keys for encryption and state digests. Called when the node is sealed. */
   clearPlaintext(): void {
     this.#values.clear();
     this.#keys.clear();
+    this.#encryptor = undefined;
     this.integrity.wipeKey();
     this.#views.dropKeys();
     this.#receiver.dropKeys();

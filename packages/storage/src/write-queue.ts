@@ -86,6 +86,11 @@ export class WriteQueue {
     return this.#isFull;
   }
 
+  /** Whether the next writes join a batch that already exists. */
+  get hasWaitingBatch(): boolean {
+    return this.#next !== undefined;
+  }
+
   /** Whether all queued writes have reached the database. */
   get isIdle(): boolean {
     return this.#next === undefined && this.#inFlight === undefined;
