@@ -4,6 +4,7 @@ import { aimsBenchmark } from './aims.ts';
 import { allocationBenchmark } from './allocation/bench-allocation.ts';
 import { costBenchmark } from './cost/bench-cost.ts';
 import { fleetBenchmark } from './fleet/bench-fleet.ts';
+import { headlineBenchmark } from './headline/bench-headline.ts';
 import { operationsBenchmark } from './operations/bench-operations.ts';
 import { relayBenchmark } from './relay.ts';
 import { scaleBenchmarks } from './scale/benches.ts';
@@ -23,6 +24,7 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
   allocation: allocationBenchmark,
   cost: costBenchmark,
   fleet: fleetBenchmark,
+  headline: headlineBenchmark,
   operations: operationsBenchmark,
   soak: soakBenchmark,
   relay: relayBenchmark,

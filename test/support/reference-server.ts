@@ -32,6 +32,7 @@ export interface ReferenceServer {
   readonly addresses: readonly string[];
   /** Process ID of the first node. */
   readonly pid: number;
+  readonly pids: readonly number[];
   /** The listeners' self-signed certificate as PEM, and a file that contains it. */
   readonly ca: string;
   readonly caFile: string;
@@ -99,8 +100,9 @@ export async function startReferenceServer(options: ReferenceServerOptions = {})
     await waitFor(() => call('GET', raftNodes === undefined ? 'sys/mounts/secret' : 'sys/mounts'));
     if (options.audit && isVault)
       await call('POST', 'sys/audit/file', { type: 'file', options: { file_path: auditFile } });
-    const pid = children[0]?.pid ?? 0;
-    return { version, address, addresses, pid, ca: certificate, caFile, auditFile, rootToken, call, close };
+    const pids = children.map((child) => child.pid ?? 0);
+    const [pid = 0] = pids;
+    return { version, address, addresses, pid, pids, ca: certificate, caFile, auditFile, rootToken, call, close };
   } catch (cause) {
     await close();
     throw new Error(`${program} did not become ready`, { cause });

@@ -10,7 +10,6 @@ import {
   type Terminal,
 } from './bench-scenario.ts';
 import { benchClusterSize } from './bench-cluster-size.ts';
-import { chartDataFile, chartFile, chartLabels, renderChart } from './chart.ts';
 import { benchExternalCluster } from './external-cluster.ts';
 import { connectionsMax } from './rate-search.ts';
 import { renderHtmlReport } from './page.ts';
@@ -70,13 +69,6 @@ export const vaultApiBenchmarks: { readonly [name: string]: Benchmark } = {
     options: [...commonOptions, 'scenarios', 'bao', 'warm-up'],
     positionals: ['bao'],
     run: (args, report) => runAgainst(args, report),
-  },
-  chart: {
-    usage: `  chart       run "against bao" with a minute of warm-up, and replace the README's chart and its recorded results
-    --bao FILE        OpenBao's program (default: bao)
-`,
-    options: ['bao'],
-    run: (args, report) => runChart(args, report),
   },
 };
 
@@ -167,22 +159,6 @@ async function runAgainst(args: BenchmarkArgs, report: (line: string) => void): 
   const { transport } = options.getLoad('pki-issue');
   if (transport === 'grpc') throw new UsageError('OpenBao supports only HTTP');
   return writeHtmlIfRequested(args, await runClusterComparison(options, report));
-}
-
-async function runChart(args: BenchmarkArgs, report: (line: string) => void): Promise<object> {
-  const options: ClusterComparisonOptions = {
-    getLoad: (scenario) => parseLoadShape(args, scenario),
-    nodes: 3,
-    seconds: 10,
-    rounds: 5,
-    scenarios: [...chartLabels.keys()],
-    warmUpSeconds: 60,
-    bao: args.text('bao', 'bao'),
-  };
-  const json = JSON.stringify((await runClusterComparison(options, report)).result, undefined, 2);
-  writeFileSync(chartDataFile, `${json}\n`);
-  writeFileSync(chartFile, renderChart(JSON.parse(json)));
-  return { files: [chartDataFile, chartFile] };
 }
 
 export function parseScenarios(args: BenchmarkArgs): readonly Scenario[] {
