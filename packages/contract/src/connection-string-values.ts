@@ -14,6 +14,8 @@ interface QuotedPlace {
   readonly closingMark: string;
   /** Whether the quotes enclose settings of their own, as in `Extended Properties="DSN=a;PWD=b"`. */
   readonly isNested: boolean;
+  /** Set if the text may have another syntax, which would keep the escapes. It says how to remove the doubt. */
+  readonly ambiguity: string | undefined;
 }
 
 interface UnquotedPlace {
@@ -52,7 +54,7 @@ const syntaxes: { readonly [dialect in Dialect]: Syntax } = {
     // Text with double quotes around its values is meant for another reader.
     setting: /([\w\0]+)(?:\s*=\s*(?:('[^'\\]*(?:\\.[^'\\]*)*')|(?![\s"'])([^\s;]*)))?(?:\s+|$)/gy,
     knownKey: /^(?:host|hostaddr|dbname|user|password)$/,
-    quoteName: 'single quotes',
+    quoteName: 'single quotes, and put spaces around its "="',
   },
 };
 
@@ -75,7 +77,10 @@ export function listSettingPlaces(texts: readonly string[]): readonly (SettingPl
   return [...listGapOffsets(address).map(() => ({ kind: 'address' }) as const), ...places];
 }
 
-/** Returns the text that stands for `value` in a connection string. Only a value within quotes or braces is escaped. */
+/**
+ * Returns the text that stands for `value` in a connection string. Only a value within quotes or braces is escaped,
+ * and only if the text can be nothing else.
+ */
 export function escapeForSetting(value: string, place: SettingPlace): Insertion {
   switch (place.kind) {
     case 'address':
@@ -100,14 +105,26 @@ function parseSettings(
   allowsAnyKeys = false,
 ): readonly (SettingPlace | undefined)[] | undefined {
   const { setting, knownKey } = syntaxes[dialect];
+  const matches = [...text.matchAll(setting)];
+  const settings = matches.map(([whole, key = '', quoted, unquoted]) => ({ whole, key, quoted, unquoted }));
+  const length = settings.reduce((sum, { whole }) => sum + whole.length, 0);
+  if (length < text.length || !(allowsAnyKeys || settings.some(({ key }) => knownKey.test(key.trim()))))
+    return undefined;
+
+  const assigned = settings.filter(({ quoted, unquoted }) => (quoted ?? unquoted) !== undefined);
+  const hasBareWord = settings.some(
+    ({ key, quoted, unquoted }) => (quoted ?? unquoted) === undefined && /[^\s\0]/.test(key),
+  );
+  const mayBeScript = assigned.every(({ whole, key }) =>
+    dialect === 'libpq' ? /^[\w\0]+=(?!\s)/.test(whole) : isVariableName(key.trim()),
+  );
+  // libpq rejects a word without a value. After a single variable, such a word is a command or prose.
+  if (hasBareWord && (dialect === 'libpq' || (mayBeScript && assigned.length < 2 && !allowsAnyKeys))) return undefined;
+
   const places: (SettingPlace | undefined)[] = [];
-  let hasKnownKey = allowsAnyKeys;
   let end = 0;
-  for (const [whole, key = '', quoted, unquoted] of text.matchAll(setting)) {
+  for (const { whole, key, quoted, unquoted } of settings) {
     end += whole.length;
-    const hasValue = (quoted ?? unquoted) !== undefined;
-    if (!hasValue && /[^\s\0]/.test(key)) return undefined;
-    hasKnownKey ||= knownKey.test(key.trim());
     for (const _offset of listGapOffsets(key)) places.push(undefined);
     if (quoted !== undefined) {
       const place = {
@@ -115,12 +132,30 @@ function parseSettings(
         dialect,
         closingMark: quoted.slice(-1),
         isNested: dialect !== 'libpq' && quoted.includes('='),
+        ambiguity: describeAmbiguity(dialect, { hasBareWord, mayBeScript }),
       } as const;
       for (const _offset of listGapOffsets(quoted)) places.push(place);
     }
     for (const place of listUnquotedPlaces(unquoted?.trimEnd() ?? '', dialect, end < text.length)) places.push(place);
   }
-  return hasKnownKey && end === text.length ? places : undefined;
+  return places;
+}
+
+/** Scripts write a variable's name in one case, and without spaces. */
+function isVariableName(key: string): boolean {
+  return /^(?:[a-z\d_\0]+|[A-Z\d_\0]+)$/.test(key);
+}
+
+function describeAmbiguity(
+  dialect: Dialect,
+  { hasBareWord, mayBeScript }: { readonly hasBareWord: boolean; readonly mayBeScript: boolean },
+): string | undefined {
+  if (hasBareWord) return 'a word without "=" suggests other text: give each setting a value';
+  // No script encloses a value in braces.
+  if (!mayBeScript || dialect === 'odbc') return undefined;
+  return dialect === 'libpq'
+    ? 'the text could also be a shell\'s assignments: for libpq, put spaces around one "="'
+    : "the text could also be a shell's assignments: for ADO.NET, capitalize one key, as in Password";
 }
 
 function listUnquotedPlaces(value: string, dialect: Dialect, hasNextSetting: boolean): readonly UnquotedPlace[] {
@@ -152,7 +187,7 @@ function needsQuotes(value: string, { dialect, isAtStart, isAtEnd, precedesSetti
   return /[;\p{Cc}]/u.test(value) || (isAtStart && specialStart.test(value)) || (isAtEnd && value !== value.trimEnd());
 }
 
-function escapeWithinQuotes(value: string, { dialect, closingMark, isNested }: QuotedPlace): Insertion {
+function escapeWithinQuotes(value: string, { dialect, closingMark, isNested, ambiguity }: QuotedPlace): Insertion {
   if (isNested && value.includes(';')) return refuse('would end a nested setting: remove its semicolon');
   const isLibpq = dialect === 'libpq';
   const escape = (text: string): string =>
@@ -160,7 +195,10 @@ function escapeWithinQuotes(value: string, { dialect, closingMark, isNested }: Q
   const withoutEscapes = isLibpq ? value.replace(/\\['\\]/g, '') : value.replaceAll(closingMark.repeat(2), '');
   // `it''s` may be a password, or the escaped form of `it's`.
   const looksEscaped = withoutEscapes !== value && escape(withoutEscapes) === withoutEscapes;
-  return looksEscaped ? refuse('may be escaped already: choose another value') : { kind: 'text', text: escape(value) };
+  if (looksEscaped) return refuse('may be escaped already: choose another value');
+  const text = escape(value);
+  if (text !== value && ambiguity !== undefined) return refuse(`needs an escape, but ${ambiguity}`);
+  return { kind: 'text', text };
 }
 
 function refuse(problem: string): Insertion {

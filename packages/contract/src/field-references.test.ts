@@ -103,6 +103,13 @@ describe('in a connection string', () => {
     ['host=db password=${V}', "'hunter'", 'single quotes'],
     ['password=${V} host=db', '', 'single quotes'],
     ['password=${V:-} host=db', '', 'single quotes'],
+    ['Server=db;Password=${V};Trusted', 'hunter;2', 'double quotes'],
+    ['server=db;integrated security;pwd=${V}', 'hunter;2', 'double quotes'],
+    ['Server=db;Password="${V}";Trusted', 'hunter"2', 'give each setting a value'],
+    ["user='a' password='${V}'", 'hunter\\2', 'spaces around'],
+    ["host=db password='${V}'", "hunter'2", 'spaces around'],
+    ["user='a'; password='${V}'", "hunter'2", 'capitalize'],
+    ['HOST=db;PASSWORD="${V}"', 'hunter"2', 'capitalize'],
     ['Server=db;Password="${V}"', 'hunter""2', 'escaped already'],
     ["host=db password='${V}'", "hunter\\'2", 'escaped already'],
   ])('%j refuses %j, and names the remedy but not the value', (template, value, remedy) => {
@@ -115,7 +122,9 @@ describe('in a connection string', () => {
     ["Server=db;Password='${V}'", `a;"b'`, `Server=db;Password='a;"b'''`],
     ['Driver={SQL Server};PWD={${V}}', '{a;b}', 'Driver={SQL Server};PWD={{a;b}}}'],
     ['jdbc:sqlserver://db;password={${V}};a=b', 'a}b;', 'jdbc:sqlserver://db;password={a}}b;};a=b'],
-    ["host=db password='${V}'", "a b'\\", String.raw`host=db password='a b\'\\'`],
+    ["host=db password = '${V}'", "a b'\\", String.raw`host=db password = 'a b\'\\'`],
+    ['user id=a;pwd="${V}"', 'a"b', 'user id=a;pwd="a""b"'],
+    ['DSN=a;PWD={${V}}', 'a}b', 'DSN=a;PWD={a}}b}'],
   ])('%s escapes %j', (template, value, expanded) => expect(expand(template, value)).toBe(expanded));
 
   it.each([
@@ -133,6 +142,9 @@ describe('in a connection string', () => {
     ['dbname=app${V} host=db', ''],
     ['host=db password=${V}', ''],
     ['host=db ${V}', 'sslmode=require port=1'],
+    ["user='a' password='${V}'", 'a; "b"'],
+    ["user='a' password='${V|raw}'", 'a\\b'],
+    ['Server=db;Password="${V}";Trusted', 'a;b'],
     // These texts are not connection strings.
     ['password=${V}', 'a; b'],
     ['password = ${V}', 'a; b'],

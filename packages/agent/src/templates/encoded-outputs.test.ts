@@ -91,7 +91,7 @@ it.each([
   ['Server=db;Password={{ a | raw }}', `Server=db;Password=a;"b'}`],
   ['DSN=db;PWD={ {{- a }}}', `DSN=db;PWD={a;"b'}}}`],
   ['DSN=db;PWD={{ "{" }}{{ a }}{{ "}" }}', `DSN=db;PWD={a;"b'}}}`],
-  ["host=db password='{{a}}'", String.raw`host=db password='a;"b\'}'`],
+  ["host=db password = '{{a}}'", String.raw`host=db password = 'a;"b\'}'`],
   ['[db]\nhost=db\npassword={{a}};\n', `[db]\nhost=db\npassword=a;"b'};\n`],
 ])('escapes a value only for the quotes of a connection string in %j', (text, expected) => {
   expect(render(text, { a: `a;"b'}` })).toBe(expected);
