@@ -118,6 +118,28 @@ test.each<[string, (value: string) => object]>([
   expect(await cluster.lockstep('plan', build('dHdv'))).toEqual(unchanged);
 });
 
+test("does not remove or replace a plugin's env unless the file says so", async () => {
+  const { env: _env, ...exported } = plugins['secret/own/v2.0.0'] ?? {};
+  const run = (line: string, more: object) =>
+    cluster.lockstep(line, { plugins: { 'secret/own/v2.0.0': { ...exported, ...more } } });
+  const read = () => cluster.node.data('GET', 'sys/plugins/catalog/secret/own?version=v2.0.0');
+  expect((await run('apply', { env: { KEY: 'v2.0.0' } })).code).toBe(0);
+  expect(await run('plan', {})).toEqual(unchanged);
+  for (const line of ['plan', 'apply --yes'])
+    expect(await run(line, { args: ['-v'] })).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('a change would remove env: declare it, or declare it as {}'),
+    });
+  const ignored = { args: ['-v'], env: { KEY: 'other' }, ignore_changes: ['env'] };
+  expect(await run('apply --yes', ignored)).toMatchObject({ code: 1, err: expect.stringContaining('replace env') });
+  expect(await read()).toMatchObject({ args: [], env_set: true });
+
+  expect((await run('apply --yes', { env: {} })).code).toBe(0);
+  expect(await read()).not.toHaveProperty('env_set');
+  expect(await run('plan', { env: {} })).toEqual(unchanged);
+  expect((await run('apply --yes', { args: ['-v'] })).code).toBe(0);
+});
+
 test('writes a field that is added later, and repeats it where a write replaces all fields', async () => {
   const path = 'auth/kubernetes/config';
   const fields = { kubernetes_host: 'https://127.0.0.1:1', disable_local_ca_jwt: true, kubernetes_ca_cert: '' };
@@ -223,7 +245,7 @@ test("writes a plugin's env again after a registration without it", async () => 
   const { env, ...registration } = Object(plugins['secret/own/v2.0.0']);
   const build = (more: object) => ({ plugins: { 'secret/own/v2.0.0': { ...registration, ...more } } });
   await cluster.lockstep('apply', { plugins });
-  expect((await cluster.lockstep('apply', build({ args: ['--quiet'] }))).code).toBe(0);
+  expect((await cluster.lockstep('apply', build({ args: ['--quiet'], env: {} }))).code).toBe(0);
   expect(await listPlannedFields(build({ args: ['--quiet'], env }))).toEqual(['env']);
   expect(await listPlannedFields({ plugins: { 'secret/own/v1.0.0': plugins['secret/own/v1.0.0'] } })).toEqual([]);
 });

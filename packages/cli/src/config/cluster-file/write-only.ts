@@ -80,7 +80,9 @@ export async function planWriteOnlyFields(
   const uncompared = uncomparedReasons
     .map((reason) => ({ declared, reason, fields: select(reason).filter(isUnsent) }))
     .filter(({ fields }) => fields.length > 0);
-  const overwritten = select('unknown', 'kept').filter((name) => repeated.includes(name));
+  const isIgnoredSecret = (name: string): boolean =>
+    declared.ignored?.includes(name) === true && declared.rewrites !== true && !found.options.includes(name);
+  const overwritten = repeated.filter((name) => select('unknown', 'kept').includes(name) || isIgnoredSecret(name));
   const removed = isWritten && found.isReplacedWhole ? listUndeclaredValues(current, found) : [];
   return {
     declared,
@@ -95,7 +97,10 @@ export async function planWriteOnlyFields(
       ...overwritten.map(
         (name) => `a change would also replace ${name}, which may be newer in the cluster: pass --rewrite`,
       ),
-      ...removed.map((name) => `a change would remove ${name}: declare it, or declare it as '' to remove it`),
+      ...removed.map(
+        (name) =>
+          `a change would remove ${name}: declare it, or declare it as ${found.emptyValue ?? "''"} to remove it`,
+      ),
     ],
   };
 }

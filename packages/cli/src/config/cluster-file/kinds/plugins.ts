@@ -36,7 +36,7 @@ export function parsePlugin(
   return {
     kind: 'plugin',
     path: `${catalogPath}/${type}/${name}${version === undefined ? '' : `/v${version}`}`,
-    data: { sha256: sha256.toLowerCase(), command, args, ...(settings.length === 0 ? {} : { env: settings }) },
+    data: { sha256: sha256.toLowerCase(), command, args, ...('env' in given ? { env: settings } : {}) },
     hidden: new Set(['env']),
     unresolved: new Map([...variables.unresolved.values()].map((error) => ['env', error])),
     place,
@@ -46,10 +46,13 @@ export function parsePlugin(
 /** Registers plugins. The server does not return `env`, so it is compared by its hash. */
 export const pluginHandler: ResourceHandler = {
   read: async (api, { path }) => await readPlugin(api, path.slice(catalogPath.length + 1)),
-  comparableFields: ({ data: { sha256, command, args } }) => ({ sha256, command, args }),
+  comparableFields: ({ data: { sha256, command, args, env } }, current) => {
+    const removesEnv = isEmptyList(env) && current['env_set'] === true;
+    return { sha256, command, args, ...(removesEnv ? { env_set: false } : {}) };
+  },
   findWriteOnlyFields: (_, { path, data }) => {
     const [type, name, version] = path.slice(catalogPath.length + 1).split('/');
-    const names = 'env' in data ? ['env'] : [];
+    const names = 'env' in data && !isEmptyList(data['env']) ? ['env'] : [];
     return {
       path: `${catalogPath}/${type}/${name}`,
       data: { ...data, version },
@@ -58,6 +61,7 @@ export const pluginHandler: ResourceHandler = {
       alwaysSent: names,
       options: [],
       isReplacedWhole: true,
+      emptyValue: '{}',
     };
   },
   write: async (api, { path, data }) => {
@@ -65,6 +69,10 @@ export const pluginHandler: ResourceHandler = {
     await api.call('write', `${catalogPath}/${type}/${name}`, { ...data, version });
   },
 };
+
+function isEmptyList(value: Json | undefined): boolean {
+  return Array.isArray(value) && value.length === 0;
+}
 
 async function readPlugin(api: ApiClient, key: string): Promise<JsonObject | undefined> {
   const [type, name, version = ''] = key.split('/');

@@ -39,6 +39,8 @@ export interface WriteOnlyFields {
   readonly options: readonly string[];
   /** True if a write resets the write-only fields that it omits. */
   readonly isReplacedWhole: boolean;
+  /** How a file declares a field without a value. Defaults to `''`. */
+  readonly emptyValue?: string;
 }
 
 /** Resolves a name such as `../pki-root`, in which each leading `../` selects the parent namespace. */

@@ -275,13 +275,14 @@ function requireType(name: string): PluginType {
 
 type Entry = JsonObject & { readonly name: string };
 
-/** Lists catalog entries with Vault's field names. Environment variables are omitted because they may hold secrets. */
+/** Lists catalog entries with Vault's field names. `env` may hold secrets, so `env_set` says only that it exists. */
 function listEntries(call: Call, plugins: PluginCatalog, type: PluginType): readonly Entry[] {
   const common = { type, builtin: false, oci: false };
   const cataloged = readPlugins(call.state)
     .filter(({ registered }) => registered.engineClass === getEngineClass(type))
-    .map(({ registered: { name, args, command, sha256, version } }) => {
-      return { ...common, name, args, command, declarative: false, sha256, version };
+    .map(({ registered: { name, args, command, sha256, version, env } }) => {
+      const indicator = env.length === 0 ? {} : { env_set: true };
+      return { ...common, name, args, command, declarative: false, sha256, version, ...indicator };
     });
   if (type !== 'database')
     return [
