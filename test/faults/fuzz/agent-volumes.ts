@@ -73,7 +73,7 @@ const scenarios: { readonly [name: string]: Attributes } = {
   'many long templates': repeatFile(8, `from: apps/pair, template: "${"{{'1'}}".repeat(2_100)}"`),
   'many variables': repeatFile(40, 'from: apps/fields, format: env'),
   'a long prefix': repeatFile(1, `from: apps/fields, format: env, prefix: ${'A'.repeat(15_000)}`),
-  'values that need quoting': repeatFile(100, 'from: apps/quotes, format: env'),
+  'values that need quoting': repeatFile(100, 'from: apps/quotes, format: env, reader: shell'),
   'many certificates': repeatFile(16, 'from: ca/issue/web, format: pkcs12, key_type: ec-384', 'common_name: a¤'),
   'a secret that poses as a trust bundle': { spiffe: 'apps/role/a', federation: 'true' },
 };

@@ -1,6 +1,7 @@
 // Converts the fields of a secret or a certificate to the content of a file. No error quotes a value.
 import type { JsonObject } from '@lockstep/client/client';
 import { formatEnvFile, ReservedNamesError } from '@lockstep/service/env-file/format';
+import { NoCommonFormError } from '@lockstep/service/env-file/format-assignment';
 import { FormatError } from '@lockstep/service/env-file/format-error';
 import { encodePkcs12KeyStore } from '@lockstep/x509/pkcs12';
 import { parseUntrustedCertificates, parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
@@ -44,7 +45,7 @@ function renderText(
     case 'text':
       return format.text;
     case 'env':
-      return renderEnvFile(fields, format.prefix);
+      return renderEnvFile(fields, format);
     case 'json':
       return `${JSON.stringify(fields, undefined, 2)}\n`;
     case 'pem':
@@ -66,10 +67,11 @@ function renderVariables(mappings: readonly Mapping[], sources: readonly JsonObj
   return buildEnvFile(mappings, (path) => sources[paths.indexOf(path)] ?? {}, { untrustedDefinition: undefined });
 }
 
-function renderEnvFile(fields: JsonObject, prefix: string): string {
+function renderEnvFile(fields: JsonObject, { prefix, reader }: FileFormat & { readonly kind: 'env' }): string {
   try {
-    return formatEnvFile(toVariables(fields, prefix));
+    return formatEnvFile(toVariables(fields, prefix), { reader });
   } catch (error) {
+    if (error instanceof NoCommonFormError) throw new FormatError(error.describe("the file's setting reader"));
     if (!(error instanceof ReservedNamesError)) throw error;
     throw new FormatError(`the secret ${error.message}; change the prefix, or use a template`);
   }

@@ -71,19 +71,18 @@ export function buildVariables(
   return new Map(replacing.map(({ name, value }) => [name, value]));
 }
 
-/** Returns the variables as an env file. Throws like {@link resolveVariables}, and for a shell's own variables. */
+/**
+ * Returns the variables as an env file for systemd or a shell, which start services.
+ * Throws like {@link resolveVariables}, and for a shell's own variables.
+ */
 export function buildEnvFile(
   mappings: readonly Mapping[],
   getFields: GetFields,
   options: EnvFileVariableOptions,
 ): string {
   const variables = resolveWith(findFileReservation, mappings, getFields, options);
-  try {
-    // Each reserved variable that is left has a consent.
-    return formatEnvFile(variables, { hasConsent: () => true });
-  } catch (error) {
-    throw error instanceof FormatError ? new MappingError(error.message) : error;
-  }
+  // Each reserved variable that is left has a consent.
+  return formatEnvFile(variables, { hasConsent: () => true, reader: 'shell' });
 }
 
 /**

@@ -1,5 +1,7 @@
 // Declares one file of a workload: where its fields come from, and how they are written.
 
+import type { EnvFileReader } from '../env-file/readers.ts';
+
 export interface FileSpec {
   /** A name within the workload's directory, without a slash. */
   readonly name: string;
@@ -48,7 +50,7 @@ export const keyTypes = [
 export type KeyType = (typeof keyTypes)[number];
 
 export type FileFormat =
-  | { readonly kind: 'env'; readonly prefix: string }
+  | { readonly kind: 'env'; readonly prefix: string; readonly reader?: EnvFileReader }
   | { readonly kind: 'json' }
   | { readonly kind: 'pem' }
   /** The shared credentials file of AWS's SDKs, and the output that they expect from a `credential_process`. */

@@ -1,3 +1,4 @@
+import { envFileReaders } from '../env-file/readers.ts';
 import { isIP } from 'node:net';
 import {
   builtInNames,
@@ -27,6 +28,7 @@ export const fileKeys: readonly string[] = [
   'template',
   'template_file',
   'prefix',
+  'reader',
   'password',
   ...certificateKeys,
   ...parameterKeys,
@@ -139,11 +141,13 @@ function parseSource(file: Setting, { hasSpiffe, allowedWrites = 'none' }: Files
 }
 
 function parseFormat(file: Setting): FileFormat {
-  const [field, prefix, password] = ['field', 'prefix', 'password'].map((key) => file.get(key).optional);
+  const [field, prefix, reader, password] = ['field', 'prefix', 'reader', 'password'].map(
+    (key) => file.get(key).optional,
+  );
   const format = file
     .get('format')
     .optional?.asChoice(['env', 'json', 'pem', 'pkcs12', 'aws-credentials', 'aws-process']);
-  if (format !== 'env') prefix?.fail('needs format: env');
+  if (format !== 'env') (prefix ?? reader)?.fail('needs format: env');
   if (format !== 'pkcs12') password?.fail('needs format: pkcs12');
   file.get('sources').optional?.fail('needs template or template_file');
   if (format === undefined)
@@ -154,5 +158,9 @@ function parseFormat(file: Setting): FileFormat {
   }
   field?.fail(`cannot be combined with format: ${format}`);
   if (format !== 'env') return { kind: format };
-  return { kind: format, prefix: prefix?.asText(/^[A-Za-z_]\w*$/, 'a variable name, such as DB') ?? '' };
+  return {
+    kind: format,
+    prefix: prefix?.asText(/^[A-Za-z_]\w*$/, 'a variable name, such as DB') ?? '',
+    ...(reader === undefined ? {} : { reader: reader.asChoice(envFileReaders) }),
+  };
 }

@@ -24,7 +24,14 @@ export function parseTemplateSetting(
   const path = file.get('template_file').optional;
   const setting = inline ?? path;
   if (setting === undefined) return undefined;
-  for (const key of ['format', 'field', 'prefix', 'password', ...(inline === undefined ? [] : ['template_file'])])
+  for (const key of [
+    'format',
+    'field',
+    'prefix',
+    'reader',
+    'password',
+    ...(inline === undefined ? [] : ['template_file']),
+  ])
     if (file.get(key).optional !== undefined) setting.fail(`cannot be combined with ${key}`);
   const text = inline?.asText() ?? readTemplateFile(setting, directory);
   try {

@@ -8,7 +8,7 @@ export function quoteForShell(value: string): string {
   return hidesClosingQuote(value) ? quote(value.slice(0, -1)) + value.slice(-1) : quote(value);
 }
 
-/** Returns the lines that set a variable, in a form that a POSIX shell, systemd and `.env` loaders all read. */
+/** Returns the lines that set a variable, in a form that a POSIX shell, systemd and `parseEnvFile` read. */
 export function formatAssignment(name: string, value: string): string {
   const quoted = quote(value);
   if (!hidesClosingQuote(value)) return `${name}=${quoted}\n`;
@@ -32,7 +32,7 @@ function quote(value: string): string {
   return `"${separated}"`;
 }
 
-/** The bytes of `á` to `ÿ` are whole characters in all of these encodings. python-dotenv cannot read the two quotes. */
+/** The bytes of `á` to `ÿ` are whole characters in all of these encodings. */
 function isWholeInEveryLocale(nonAscii: string): boolean {
   return !/[^\u00E1-\u00FF]/.test(nonAscii);
 }

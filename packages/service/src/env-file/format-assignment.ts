@@ -1,52 +1,75 @@
-// Writes one variable of an env file, which both shells and `.env` loaders read.
-import { hash } from 'node:crypto';
-import { formatAssignment, quoteForShell } from '../delivery/shell-syntax.ts';
+// Writes one variable of an env file. The format has no standard, and its readers disagree on escapes and on `$`.
+// test/compatibility/env-files/output.external.test.ts checks these rules against each loader.
+import { formatAssignment } from '../delivery/shell-syntax.ts';
 import { FormatError } from './format-error.ts';
+import { type EnvFileReader, envFileReaders } from './readers.ts';
 
 /**
- * Returns the lines that set a variable.
+ * Returns the line that sets a variable.
  *
- * A shell in a GBK locale needs some values in several quoted parts, and loaders read only one part. Such a value is
- * written twice:
- *
- *     NAME=''#; NAME=$(printf '…'); …; : || : <<'# end HASH'
- *     NAME="…"
- *     # end HASH
- *
- * To a loader, the first line ends with a comment, and the second replaces its value. To a shell, that `#` is part of
- * a word. The shell sets the variable from ASCII text, and skips the second line as a here-document.
- *
- * @throws {FormatError} If loaders would disagree on the second line, or a shell would expand it.
+ * @param reader - Without one, every reader must get the value from the same line.
+ * @throws {NoCommonFormError} If the readers would disagree, and none is named.
+ * @throws {FormatError} If the named reader has no syntax for the value.
  */
-export function formatEnvAssignment(name: string, value: string): string {
-  if (!needsSeveralParts(value)) return formatAssignment(name, value);
-  // Docker Compose and `parseEnvFile` need a backslash before such a dollar sign, and python-dotenv would keep it.
-  // A shell that reads the second line, as after a filter has removed the comments, would run a substitution.
-  if (/\$[A-Za-z_{($[]|`/.test(value))
+export function formatEnvAssignment(name: string, value: string, reader: EnvFileReader | undefined): string {
+  if (reader === 'shell' || hasCommonForm(value)) return formatAssignment(name, value);
+  if (reader === undefined) {
+    if (isPemWithCrlf(value)) return formatAssignment(name, value);
+    throw new NoCommonFormError(name);
+  }
+  const quoted = loaderQuoting[reader](value);
+  if (quoted === undefined)
     throw new FormatError(
-      `${name} has an apostrophe, a non-ASCII character and a "$" or backtick that .env loaders would misread; ` +
-        'deliver it with lockstep run, as JSON, or in a file of its own',
+      `${reader} cannot read the value of ${name}; deliver it with lockstep run, as JSON, or in a file of its own`,
     );
-
-  // No value can contain its own hash, and so end the here-document.
-  const delimiter = `# end ${hash('sha256', value).slice(0, 32)}`;
-  // The period keeps the substitution from removing final line ends.
-  const setInShell = `${name}=$(printf '${escapeForPrintf(value)}.'); ${name}=\${${name}%.}`;
-  // The command after `||` never runs. Otherwise a shell could write the here-document to a temporary file.
-  const skipInShell = `: || : <<'${delimiter}'`;
-  const setInLoaders = `${name}="${value.replaceAll('\\', '\\\\').replaceAll('"', '\\"')}"`;
-  return `${name}=''#; ${setInShell}; ${skipInShell}\n${setInLoaders}\n${delimiter}\n`;
+  return `${name}=${quoted}\n`;
 }
 
-/** Reports whether the shell's form of `value` closes its double quotes and opens them again. */
-function needsSeveralParts(value: string): boolean {
-  if (!value.includes("'")) return false;
-  const withoutEscapes = quoteForShell(value).replace(/\\./gs, '_');
-  return withoutEscapes.includes('""');
+/** The readers of env files disagree on a value. The caller adds how to name the reader. */
+export class NoCommonFormError extends FormatError {
+  constructor(name: string) {
+    super(`shells and .env loaders would read different values for ${name}`);
+  }
+
+  /** @param option - The option that names the reader. */
+  describe(option: string): string {
+    return `${this.message}; set ${option} to the program that reads the file: ${envFileReaders.join(', ')}`;
+  }
 }
 
-/** Returns a format of `printf` that prints the UTF-8 bytes of `value`, and needs no quoting within single quotes. */
-function escapeForPrintf(value: string): string {
-  const bytes = Buffer.from(value).toString('latin1');
-  return bytes.replace(/[^\w ]/g, (byte) => `\\${byte.charCodeAt(0).toString(8).padStart(3, '0')}`);
+/** Reports whether every loader reads the shell's form of `value`. */
+function hasCommonForm(value: string): boolean {
+  // In double quotes, a shell needs escapes, and Node's dotenv removes none of them.
+  if (value.includes("'")) return !/["$\\`\r]/.test(value);
+  // In single quotes, python-dotenv replaces `\\` and `${…}`, and the loaders take `\'` for an escaped quote.
+  // python-dotenv and Node's dotenv also convert carriage returns.
+  return !/\\\\|\\$|\$\{|\r/.test(value);
+}
+
+/** A loader may convert the line ends of PEM text, because all of them have the same meaning (RFC 7468, section 2). */
+function isPemWithCrlf(value: string): boolean {
+  return /^-----BEGIN /m.test(value) && hasCommonForm(value.replaceAll('\r\n', '\n'));
+}
+
+type Quoting = (value: string) => string | undefined;
+
+/** Each loader's own syntax, for the values without a common form. A shell must not read it. */
+const loaderQuoting: { readonly [reader in Exclude<EnvFileReader, 'shell'>]: Quoting } = {
+  'docker-compose': (value) => quoteWithEscapes(value).replaceAll('$', () => '$$'),
+  // No quotes and no escape keep python-dotenv from expanding `${…}`.
+  'python-dotenv': (value) => (/\$\{/.test(value) ? undefined : quoteWithEscapes(value)),
+  'node-dotenv': quoteForNodeDotenv,
+};
+
+function quoteWithEscapes(value: string): string {
+  return `"${value.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\r', '\\r')}"`;
+}
+
+/** Node's dotenv has three kinds of quotes. Its only escapes are `\n` and `\r`, in double quotes. */
+function quoteForNodeDotenv(value: string): string | undefined {
+  // A final backslash would hide the closing quote.
+  if (value.endsWith('\\')) return /^[\s'"`]|[#\r\n\u2028\u2029]/.test(value) ? undefined : value;
+  if (!/['\r]/.test(value)) return `'${value}'`;
+  if (!/"|\\[nr]/.test(value)) return `"${value.replaceAll('\r', '\\r')}"`;
+  return /[`\r]/.test(value) ? undefined : `\`${value}\``;
 }

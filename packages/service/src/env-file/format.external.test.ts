@@ -8,7 +8,6 @@ import { quoteForShell } from '../delivery/shell-syntax.ts';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { formatEnvFile } from './format.ts';
-import { FormatError } from './format-error.ts';
 
 const shells = { bash: ['--norc'], zsh: ['-f'], dash: [] } as const;
 const locales = ['en_US.UTF-8', 'zh_CN.GBK', 'zh_CN.GB18030', 'ja_JP.SHIFT_JIS', 'zh_TW.BIG5'];
@@ -22,16 +21,6 @@ function load(shell: keyof typeof shells, file: string, script: string, locale =
   rmSync(join(folder, 'ran'), { force: true });
   const args = [...shells[shell], '-c', `. ./vars; ${script}`];
   return spawnSync(shell, args, { cwd: folder, env: { ...env, LC_ALL: locale }, encoding: 'utf8' }).stdout;
-}
-
-function isRefused(value: string): boolean {
-  try {
-    formatEnvFile([{ name: 'A', value }]);
-    return false;
-  } catch (error) {
-    if (!(error instanceof FormatError)) throw error;
-    return true;
-  }
 }
 
 describe('quoting', async () => {
@@ -49,9 +38,7 @@ describe('quoting', async () => {
     `-%s'中"中1`,
   ];
   const words = ['=ls', 'a:=ls', '中1', "'中1", ...attacks, ...random];
-  // An env file refuses the other words.
-  const values = words.filter((word) => !isRefused(word));
-  const variables = values.map((value, index) => ({ name: `V${index}`, value }));
+  const variables = words.map((value, index) => ({ name: `V${index}`, value }));
   const print = `printf '%s\\0' ${variables.map(({ name }) => `"$${name}"`).join(' ')}`;
 
   beforeAll(() => {
@@ -61,16 +48,16 @@ describe('quoting', async () => {
     }
   }, 120_000);
 
-  it('refuses only values with an apostrophe, a non-ASCII character and an expression', () => {
-    for (const word of words.filter(isRefused)) expect(word).toMatch(/^(?=.*')(?=.*\P{ASCII})(?=.*(?:\$[a($]|`))/su);
-  });
-
   describe.each(['bash', 'zsh', 'dash'] as const)('in %s', (shell) => {
     it.each(['C', ...locales])('keeps every value in the locale %s', (locale) => {
-      const inherited = load(shell, formatEnvFile(variables), print, locale);
-      expect(inherited.split('\0').slice(0, -1)).toEqual(values);
-      const assigned = load(shell, formatEnvFile([{ name: 'LC_ALL', value: locale }, ...variables]), print);
-      expect(assigned.split('\0').slice(0, -1)).toEqual(values);
+      const inherited = load(shell, formatEnvFile(variables, { reader: 'shell' }), print, locale);
+      expect(inherited.split('\0').slice(0, -1)).toEqual(words);
+      const assigned = load(
+        shell,
+        formatEnvFile([{ name: 'LC_ALL', value: locale }, ...variables], { reader: 'shell' }),
+        print,
+      );
+      expect(assigned.split('\0').slice(0, -1)).toEqual(words);
       const commands = words.map((word) => `printf '%s\\0' ${quoteForShell(word) || "''"}\n`);
       expect(load(shell, commands.join(''), '', locale).split('\0').slice(0, -1)).toEqual(words);
     });

@@ -6,25 +6,40 @@ import { formatEnvFile } from './format.ts';
 import { parseEnvFile } from './parse.ts';
 
 const characters = Array.from('an1 \t\n\r\'"`$\\#=~*;(){}!é😀');
-const samples = await fc.sample(fc.string({ unit: fc.constantFrom(...characters), maxLength: 8 }), {
+const values = await fc.sample(fc.string({ unit: fc.constantFrom(...characters), maxLength: 8 }), {
   numRuns: 2_000,
   seed: 1,
 });
-/** No line has the same safe meaning to shells and loaders for these. */
-const isRefused = (value: string): boolean =>
-  value.includes("'") && /😀1?["$\\`]/u.test(value) && /`|\$[an({$]/.test(value);
-const values = samples.filter((value) => !isRefused(value));
 const variables = values.map((value, index) => ({ name: `V${index}`, value }));
 
 describe('formatEnvFile', () => {
   it('is reversed by parseEnvFile', () => {
-    expect([...parseEnvFile(formatEnvFile(variables)).variables.values()]).toEqual(values);
+    expect([...parseEnvFile(formatEnvFile(variables, { reader: 'shell' })).variables.values()]).toEqual(values);
   });
 
-  it('refuses the few samples that it cannot write', () => {
-    const refused = samples.filter(isRefused);
-    expect(refused.length).toBeLessThan(5);
-    for (const value of refused) expect(() => formatEnvFile([{ name: 'A', value }])).toThrow('deliver it with');
+  it.each(["it's $5", 'a\\\\b', 'a${X}', 'a\\', "'`", `'"`, 'a\rb', "it's 中`:>ran`", "it's 中$[1]"])(
+    'refuses %j unless a reader is named, and does not quote it',
+    (value) => {
+      const message = 'shells and .env loaders would read different values for A';
+      expect(() => formatEnvFile([{ name: 'A', value }])).toThrow(expect.objectContaining({ message }));
+    },
+  );
+
+  it('refuses a value for which the named reader has no syntax', () => {
+    expect(() => formatEnvFile([{ name: 'A', value: '${X}' }], { reader: 'python-dotenv' })).toThrow(
+      'python-dotenv cannot read the value of A',
+    );
+  });
+
+  it.each([
+    'aZ9-_+/=',
+    '$2b$10$abc/def.',
+    '-----BEGIN A-----\nYQ==\n-----END A-----\n',
+    '-----BEGIN A-----\r\nYQ==\r\n-----END A-----\r\n',
+    String.raw`{"key": "-----BEGIN A-----\nYQ==\n"}`,
+    "it's\ntwo lines",
+  ])('writes %j without a reader', (value) => {
+    expect(parseEnvFile(formatEnvFile([{ name: 'A', value }])).variables.get('A')).toBe(value);
   });
 
   it.each([
@@ -50,30 +65,13 @@ describe('formatEnvFile', () => {
     expect(formatEnvFile([{ name: 'A', value }])).toBe(`A=${quoted}\n`);
   });
 
-  it.each(["it's 中`:>ran`", "it's 中$[1]"])('refuses %s, which would run once its comments are removed', (value) => {
-    expect(() => formatEnvFile([{ name: 'A', value }])).toThrow('deliver it with lockstep run');
-  });
-
   it('is reversed by sh', () => {
-    const input = `${formatEnvFile(variables)}printf '%s\\0' ${variables.map(({ name }) => `"$${name}"`).join(' ')}`;
+    const input = `${formatEnvFile(variables, { reader: 'shell' })}printf '%s\\0' ${variables.map(({ name }) => `"$${name}"`).join(' ')}`;
     expect(execFileSync('sh', { input, encoding: 'utf8' }).split('\0').slice(0, -1)).toEqual(values);
-  });
-
-  it('is reversed by dotenv, within the documented limits', () => {
-    const portable = variables.filter(
-      ({ value }) => !/\r|\\$/.test(value) && !(/'/.test(value) && /["$\\`]/.test(value)),
-    );
-    expect(parse(formatEnvFile(portable))).toEqual(
-      Object.fromEntries(portable.map(({ name, value }) => [name, value])),
-    );
   });
 });
 
 describe('parseEnvFile', () => {
-  it('writes a value with accents as one quoted part, which is all that python-dotenv reads', () => {
-    expect(formatEnvFile([{ name: 'A', value: `{"nom":"l'été"}` }])).toBe(String.raw`A="{\"nom\":\"l'été\"}"` + '\n');
-  });
-
   it('reads a typical file as dotenv does', () => {
     const text = `\uFEFF# comment\r\n\r\nexport A=1\r\n B = two words # note\nC=\nD= # note\nE="a\\nb" # note\nF='a\n#b'\nG=\`"'\`\nh.i-j=a=b\nK=$Z\nA=2`;
     expect(Object.fromEntries(parseEnvFile(text).variables)).toEqual(parse(text));

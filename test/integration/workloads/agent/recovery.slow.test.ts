@@ -103,6 +103,20 @@ it('is not ready while a file has a revoked account, also after a restart during
   await cluster.query(machine.readJson('orders/db'));
 });
 
+it('keeps an env file whose new value its readers would disagree on, until one is named', async () => {
+  const path = 'secret/data/shared/quoted';
+  await cluster.write(path, { data: { key: 'first' } });
+  const file = { from: 'secret/shared/quoted', format: 'env' };
+  const machine = await startMachine('quoted', { files: { app: file } });
+  await cluster.write(path, { data: { key: "hunter's $5" } });
+  await machine.waitFor(() => findFile(machine, 'app')?.state === 'outdated');
+  expect(machine.read('orders/app')).toBe('KEY=first\n');
+  expect(JSON.stringify(getStatus(machine))).toMatch(/^(?!.*hunter).*for KEY; set the file's setting reader/);
+
+  await machine.reload({ orders: { files: { app: { ...file, reader: 'python-dotenv' } } } });
+  await machine.waitFor(() => machine.read('orders/app') === `KEY="hunter's $5"\n`);
+});
+
 it('follows the renewal and revocation of a lease in a file that cannot be rendered', async () => {
   const role = await cluster.createRole('unrendered');
   await cluster.write('secret/data/shared/unrendered', { data: { key: 'first' } });

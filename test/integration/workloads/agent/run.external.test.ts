@@ -559,7 +559,7 @@ describe('lockstep kv', () => {
   it('copies a secret through .env text', async () => {
     const data = { lower_case: 'a b', PEM: 'one\ntwo\n', MIXED: `'"$\\n`, EMPTY: '' };
     await cluster.write('secret/data/original', { data });
-    writeFileSync(join(folder, '.env'), (await lockstep('kv get -format=env secret/original').ended).out);
+    writeFileSync(join(folder, '.env'), (await lockstep('kv get -format=env -reader=shell secret/original').ended).out);
     expect(await lockstep('kv put secret/copy @.env').ended).toMatchObject({ status: 0 });
     expect(requireApplied(await cluster.admin.request('read', 'secret/data/copy'))['data']).toEqual(data);
   });
