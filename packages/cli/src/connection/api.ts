@@ -343,6 +343,7 @@ function parseResponse(
     wrapInfo: isEnveloped ? getObjectField(body, 'wrap_info') : undefined,
     warnings: isEnveloped ? warnings.filter((warning) => !isAlwaysShown(warning)) : [],
     raw: isJson || text === '' ? undefined : text,
+    etag: result.headers.etag,
   };
 }
 
