@@ -165,6 +165,22 @@ browserTest('shows the masked difference of a pasted .env file, and keeps the ty
   expect((await call('GET', 'apps/data/pasted')).data).toEqual({ ...kept, API_KEY: 'made-up#new', constructor: 'a"b' });
 });
 
+browserTest('asks before it leaves the old password in a URL', async (page) => {
+  await call('POST', 'sys/mounts/copies', { type: 'kv-v2' });
+  await call('POST', 'copies/data/app', { data: { PASSWORD: 'first', URL: 'db://app:first@db' } });
+  await open(page, '#/secrets/copies/app?edit=yes');
+  await page.getByLabel('Value of PASSWORD').fill('second');
+  await press(page, 'Save as version 2');
+  await page.getByText('Not saved: URL has the old value of PASSWORD').waitFor();
+  await page.getByLabel('Replace the old value with the new one').check();
+  await press(page, 'Save as version 2');
+  await page.getByRole('link', { name: 'Edit' }).waitFor();
+  expect(await call('GET', 'copies/data/app?references=true')).toMatchObject({
+    data: { URL: 'db://app:second@db' },
+    references: { URL: 'db://app:${PASSWORD}@db' },
+  });
+});
+
 for (const type of ['kv', 'kv-v2'])
   browserTest(`keeps the changes of both writers in a ${type} mount`, async (page) => {
     await call('POST', `sys/mounts/${type}`, { type });

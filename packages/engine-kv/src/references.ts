@@ -14,6 +14,7 @@ import {
 } from '@lockstep/contract/field-references';
 import type { JsonObject } from '@lockstep/contract/json';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { describeStaleCopies, findStaleCopies } from '@lockstep/contract/stale-copies';
 import { hasDataCapability } from './data-capability.ts';
 import { isDeletedOrDestroyed, readMetadata, readReferences } from './records.ts';
 
@@ -53,12 +54,13 @@ export function resolveWrite(call: Call, path: string, { data, references: given
   return keepHolding(call, path, plain, readReferences(state, path, latest));
 }
 
-/** Resolves a patch of `before`. The response is the same whether or not a patched value equals the stored one. */
+/** Resolves a patch of `before`. Only a reader can learn whether a patched value equals the stored one. */
 export function resolvePatch(call: Call, path: string, before: ReferringSecret, given: Given): NewVersion {
   const patch = { fields: given.data, references: requireReferences(given.references ?? {}) };
   requireReadableTargets(call, path, before, patch);
   const { followers, ...after } = patchReferringSecret(before, patch);
-  const version = { ...after, warnings: describeFollowers(followers) };
+  const staleWarnings = warnOfStaleCopies(call, path, before, after);
+  const version = { ...after, warnings: [...describeFollowers(followers), ...staleWarnings] };
   if (given.references !== undefined) return dropBeforeUpgrade(call, version);
   const replaced = Object.entries(before.references).filter(([name]) => !Object.hasOwn(after.references, name));
   return replaced.length === 0 ? version : keepHolding(call, path, version, Object.fromEntries(replaced));
@@ -78,6 +80,17 @@ export function encodeReferences(references: References): Buffer | undefined {
   if (json.length > referencesBytesMax)
     throw new LockstepError('too-large', `references must be at most ${referencesBytesMax} bytes of JSON`);
   return json;
+}
+
+/** Vault's clients expect the patch to succeed. The warning would confirm a guess, so only a reader gets it. */
+function warnOfStaleCopies(
+  call: Call,
+  path: string,
+  before: ReferringSecret,
+  after: ReferringSecret,
+): readonly string[] {
+  const copies = hasDataCapability(call, path, 'read') ? findStaleCopies(before.fields, after) : [];
+  return copies.length === 0 ? [] : [`${describeStaleCopies(copies)}, and did not follow the change`];
 }
 
 function requireReferences(given: JsonObject): References {

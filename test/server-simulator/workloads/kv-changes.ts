@@ -1,9 +1,11 @@
 // Invariants: a rollback needs only `update`, and restores its version. Only a forced write, or a rollback to the
 // preceding version, removes a required field or adds a reserved one. A move loses no write.
 // The report on a moved secret has the readers of its earlier paths, or a gap. A `deny` without `data/` denies.
+// Of two conditional writes after the same read, at most one succeeds. A patch tells a reader of a stale copy.
 import type { PathReport } from '@lockstep/reports/access-reports';
 import type { ServiceCheck } from '@lockstep/reports/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
+import { getHeader } from '../client.ts';
 import { startChecks, startSequence } from '../model/oracle.ts';
 import { formatPolicy } from '../model/state.ts';
 import { isAccepted } from '../script.ts';
@@ -15,6 +17,7 @@ export const workload: Workload = {
   setUp: async (world) => {
     const { write } = world;
     await write('sys/mounts/edited', { type: 'kv-v2' });
+    await write('sys/mounts/unversioned', { type: 'kv-v1' });
     await write('sys/policies/acl/editors', allowTeam('edited/data/*'));
     await write('sys/policies/acl/edit-only', formatPolicy({ 'edited/data/*': ['create', 'update'] }));
     await write('sys/policies/acl/unprefixed', formatPolicy({ 'edited/*': ['read'], 'edited/hidden-*': ['deny'] }));
@@ -25,6 +28,8 @@ export const workload: Workload = {
         undoTypo: (random, id) => undoTypo(world, random, id),
         undoAddition: (random, id) => undoAddition(world, random, id),
         raceMove: (random, id) => raceMove(world, random, id),
+        raceConditionalWrites: (random, id) => raceConditionalWrites(world, random, id),
+        leaveCopy: (_random, id) => leaveCopy(world, id),
         traceMove: (random, id) => traceMove(world, random, id),
         denyUnprefixed: (random, id) => denyUnprefixed(world, random, id),
       },
@@ -94,6 +99,29 @@ async function raceMove(world: World, random: SeededRandom, id: number): Promise
       if (isAccepted(response)) found.push(response.data.data.key);
     }
   check(found.sort().join() === keys.join(), 'lost-write');
+}
+
+async function raceConditionalWrites(world: World, random: SeededRandom, id: number): Promise<void> {
+  const { call, read, write } = world;
+  const check = startChecks(world, 'kv-change');
+  const path = `unversioned/${id}`;
+  let etag = '';
+  if (random.pick([true, false])) {
+    await write(path, { key: 'first' });
+    etag = getHeader(await read(path), 'ETag');
+  }
+  const keys = ['second', 'third'];
+  const accepted = await Promise.all(keys.map((key) => call('patch', path, { etag, data: { key } }).then(isAccepted)));
+  const { key } = (await read<{ key: string }>(path)).data;
+  check(keys.filter((_key, at) => accepted[at]).join() === key, 'lost-write');
+}
+
+async function leaveCopy(world: World, id: number): Promise<void> {
+  const check = startChecks(world, 'kv-change');
+  const path = `edited/data/copied-${id}`;
+  await world.write(path, { data: { key: 'old', url: 'db://app:old@db' } });
+  const response = await world.call('patch', path, { data: { key: 'new' } });
+  if (isAccepted(response)) check(response.warnings?.some((text) => text.startsWith('url ')) === true, 'stale-copy');
 }
 
 async function traceMove(world: World, random: SeededRandom, id: number): Promise<void> {

@@ -42,7 +42,7 @@ describe("an env file of a secret's fields", () => {
     'refuses %s, which no text gives to every loader, and names the field but not the value',
     (value) => {
       expect(() => formatEnvFile(toVariables({ 'api-key': value }, 'APP'))).toThrow(
-        /^APP_API_KEY (?!.*(中|hunter|touch)).*lockstep run/,
+        /^(?!.*(中|hunter|touch)).*different values for APP_API_KEY$/,
       );
     },
   );

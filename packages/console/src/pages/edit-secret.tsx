@@ -1,4 +1,5 @@
 import { isJsonObject, parseExactJson } from '@lockstep/contract/json';
+import { describeStaleCopies, findStaleCopies, followStaleCopies } from '@lockstep/contract/stale-copies';
 import {
   isReference,
   listEditFollowers,
@@ -104,6 +105,18 @@ function SaveForm(props: SaveFormProps): JSX.Element {
   const [base, setBase] = useState({ fields: initialValue ?? {}, version: props.cas });
   const [force, setForce] = useState<boolean>();
   const [warnings, setWarnings] = useState<readonly string[]>([]);
+  const [stale, setStale] = useState<{ readonly summary: string; readonly action?: 'follow' | 'keep' }>();
+  /** Throws if a field would keep the old value of another, until the user has decided on exactly those fields. */
+  const resolveCopies = (edited: JsonObject): JsonObject => {
+    const secret = resolveEditableSecret(edited, base.fields);
+    const copies = findStaleCopies(resolveEditableSecret(base.fields).fields, secret);
+    if (copies.length === 0) return edited;
+    const summary = describeStaleCopies(copies);
+    if (stale?.summary === summary && stale.action !== undefined)
+      return stale.action === 'keep' ? edited : toEditableSecret(followStaleCopies(secret, copies));
+    setStale({ summary });
+    throw new Error(`Not saved: ${summary}. Choose what to do with it, and save again.`);
+  };
   const rejectIfOutdated = async (): Promise<void> => {
     if (initialValue === undefined) return;
     const latest = await readLatestSecret(session, mount, name);
@@ -119,7 +132,7 @@ function SaveForm(props: SaveFormProps): JSX.Element {
     if (!mount.isVersioned) await rejectIfOutdated();
     try {
       const found = await writeSecret(session, mount, name, {
-        value: getValue(),
+        value: resolveCopies(getValue()),
         before: base.fields,
         cas: base.version,
         ...(force ? { force } : {}),
@@ -147,6 +160,19 @@ function SaveForm(props: SaveFormProps): JSX.Element {
     >
       {children}
       <UnsavedChanges before={base.fields} getValue={getValue} />
+      {stale === undefined
+        ? null
+        : (['follow', 'keep'] as const).map((action) => (
+            <label key={action} class="option">
+              <input
+                type="radio"
+                name="copies"
+                checked={stale.action === action}
+                onChange={() => setStale({ ...stale, action })}
+              />
+              {action === 'follow' ? 'Replace the old value with the new one' : 'Keep the old value there'}
+            </label>
+          ))}
       {force === undefined ? null : (
         <label class="option">
           <input type="checkbox" checked={force} onChange={() => setForce(!force)} />

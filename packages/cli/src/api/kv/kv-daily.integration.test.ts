@@ -151,13 +151,15 @@ test('kv list -r names a denied subfolder, and lists the others', async () => {
   });
 });
 
-test('kv get --format=env refuses a value that loaders would misread, and names another format', async () => {
+test('kv get --format=env refuses a value that loaders would misread, until its reader is named', async () => {
   await lockstep("kv put secret/misread NOTE=it's中$hunter");
   expect(await lockstep('kv get --format=env secret/misread')).toMatchObject({
     code: 1,
     out: '',
-    err: expect.stringMatching(/^Error: NOTE has (?!.*hunter).*--format=json/s),
+    err: expect.stringMatching(/^Error: (?!.*hunter).*NOTE; set --reader/s),
   });
+  const { out } = await lockstep('kv get --format=env --reader=python-dotenv secret/misread');
+  expect(out).toBe(`NOTE="it's中$hunter"\n`);
 });
 
 describe('reserved variables', () => {
@@ -269,6 +271,14 @@ describe('kv edit', () => {
     return { ...result, log: existsSync(log) ? readFileSync(log, 'utf8') : '' };
   }
   const replace = (pattern: string): string => `text=$(sed '${pattern}' "$1"); printf '%s\\n' "$text" > "$1"`;
+
+  test('asks before it leaves the old password in a URL', async () => {
+    await writeFields('copied', { PASSWORD: 'first', URL: 'db://app:first@db' });
+    const script = replace('s/PASSWORD=first/PASSWORD=second/');
+    expect(await edit('copied', script)).toMatchObject({ code: 1, err: expect.stringContaining('--copies=follow') });
+    await edit('copied', script, { prompt: async () => 'follow' });
+    expect(await readFields('copied')).toEqual({ PASSWORD: 'second', URL: 'db://app:second@db' });
+  });
 
   test('saves the changes from a private file, and keeps the other values exactly', async () => {
     const kept = { PEM: 'a\nb\n', HASH: "$2y$'${X}\\", SPACE: ' a ', EMPTY: '' };

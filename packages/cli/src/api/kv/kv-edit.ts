@@ -1,6 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import { describeFollowers, type References, type ReferringSecret } from '@lockstep/contract/field-references';
+import { describeStaleCopies, findStaleCopies } from '@lockstep/contract/stale-copies';
 import {
   isReference,
   listEditFollowers,
@@ -30,9 +31,10 @@ import {
   requireKvV2,
   resolveKvLocation,
 } from './kv-path.ts';
+import { type CopiesOption, createCopiesOption, resolveStaleCopies } from './kv-stale-copies.ts';
 import { compareFields, describeFieldChanges, formatSecretBody, readVersionWithReferences } from './kv-versions.ts';
 
-interface EditOptions extends KvMountOption, GlobalOptions {
+interface EditOptions extends KvMountOption, GlobalOptions, CopiesOption {
   readonly json?: boolean;
   readonly force?: boolean;
 }
@@ -42,7 +44,12 @@ interface Draft {
   readonly syntax: 'env' | 'json';
   readonly text: string;
   /** Version 0 has no fields, and stands for a secret that does not exist. `fields` has the editable form. */
-  readonly base: { readonly version: number; readonly fields: JsonObject; readonly references: References };
+  readonly base: {
+    readonly version: number;
+    readonly fields: JsonObject;
+    readonly values: JsonObject;
+    readonly references: References;
+  };
 }
 
 const literalAdvice = 'To store a value as it is written, put it in single quotes.';
@@ -56,6 +63,7 @@ export function buildKvEditCommand(connect: SessionFactory): Command {
     .setProperties({ fixedFormat: 'table' })
     .option('--json', 'edit JSON (default: .env text, if that can express the secret)')
     .option('--force', forceHelp)
+    .addOption(createCopiesOption())
     .action(async (path: string, _options: object, self: Command) => {
       const options: EditOptions = self.optsWithGlobals();
       const session = connect(self);
@@ -105,7 +113,7 @@ async function save(session: CommandSession, location: KvLocation, draft: Draft,
       `To delete the secret: ${formatSuggestedCommand('kv delete', options, [path])}`,
     );
 
-  const secret = resolveFields(fields, draft);
+  const secret = await decideOnCopies(terminal, draft, resolveFields(fields, draft), options);
   const { data, warnings } = await write(session, location, { draft, fields, secret, options });
   for (const warning of warnings) terminal.printError(`WARNING! ${replaceControlCharacters(warning)}\n`);
   terminal.print(`Success! Saved version ${formatPrintable(data?.['version'])} of ${path}: ${changes}\n`);
@@ -117,6 +125,22 @@ async function save(session: CommandSession, location: KvLocation, draft: Draft,
     options,
     fields: Object.fromEntries(written.map((name) => [name, secret.fields[name]])),
   });
+}
+
+/** Asks on a terminal, because repeating the command with an option would lose the edit. */
+async function decideOnCopies(
+  { prompt }: Terminal,
+  { base }: Draft,
+  secret: ReferringSecret,
+  options: CopiesOption,
+): Promise<ReferringSecret> {
+  const found = findStaleCopies(base.values, secret);
+  if (found.length === 0 || options.copies !== undefined || prompt === undefined)
+    return resolveStaleCopies(base.values, secret, options);
+  const question = `${formatPrintable(describeStaleCopies(found))}. Follow this and later changes, or keep the old value? (follow/keep) `;
+  const copies = (await prompt(question)).trim().toLowerCase();
+  if (copies !== 'follow' && copies !== 'keep') throw createLocalError('nothing was saved');
+  return resolveStaleCopies(base.values, secret, { copies });
 }
 
 interface Edit {
@@ -165,7 +189,8 @@ class ConflictError extends CliError {
 async function readBase({ api }: CommandSession, location: KvLocation): Promise<Draft['base']> {
   const found = await readVersionWithReferences(api, location);
   const { version, fields, references } = found ?? { version: 0, fields: {}, references: {} };
-  if (fields !== undefined) return { version, fields: toEditableSecret({ fields, references }), references };
+  if (fields !== undefined)
+    return { version, fields: toEditableSecret({ fields, references }), values: fields, references };
   throw new CliError(
     remoteErrorExitCode,
     `the newest version of ${location.path('')} is deleted`,

@@ -3,6 +3,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { words } from '@lockstep/contract/command-line';
 import { getObjectField, getStringArrayField } from '@lockstep/contract/json';
+import type { ApiClient } from '../../connection/api.ts';
 import type { CommandSession } from '../../program/command.ts';
 import { CliEmptyResultError, CliError } from '../../program/failure.ts';
 import { formatPrintable } from '../../program/output.ts';
@@ -65,13 +66,21 @@ async function readIfAllowed(
 ): Promise<JsonObject | undefined> {
   const api = session.api.forLookup();
   try {
-    const { data: granted } = await api.call('write', 'sys/capabilities-self', { paths });
-    const path = paths.find((one) =>
-      getStringArrayField(granted, one).some((name) => name === 'read' || name === 'root'),
-    );
+    const path = await findReadablePath(api, paths);
     return path === undefined ? undefined : ((await api.call('read', path, version ? { version } : {})).data ?? {});
   } catch (error) {
     if (error instanceof CliError) return error instanceof CliEmptyResultError ? {} : undefined;
+    throw error;
+  }
+}
+
+/** Returns the first of `paths` that the client may read. Returns undefined also if it may not ask. */
+export async function findReadablePath(api: ApiClient, paths: readonly string[]): Promise<string | undefined> {
+  try {
+    const { data: granted } = await api.forLookup().call('write', 'sys/capabilities-self', { paths });
+    return paths.find((one) => getStringArrayField(granted, one).some((name) => name === 'read' || name === 'root'));
+  } catch (error) {
+    if (error instanceof CliError && error.status === 403) return undefined;
     throw error;
   }
 }

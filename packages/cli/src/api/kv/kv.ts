@@ -2,6 +2,8 @@ import { toVariables, type Variable } from '@lockstep/agent/format/variables';
 import type { JsonObject } from '@lockstep/client/client';
 import { shell, words } from '@lockstep/contract/command-line';
 import { formatEnvFile, ReservedNamesError } from '@lockstep/service/env-file/format';
+import { NoCommonFormError } from '@lockstep/service/env-file/format-assignment';
+import { type EnvFileReader, envFileReaders } from '@lockstep/service/env-file/readers';
 import { FormatError } from '@lockstep/service/env-file/format-error';
 import { type Command, Option } from 'commander';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -21,6 +23,7 @@ import type { GlobalOptions } from '../../connection/settings.ts';
 import { formatSuggestedCommand } from '../../program/suggested-command.ts';
 import { buildKvMetadataCommand } from './kv-metadata.ts';
 import { buildKvRollbackCommand } from './kv-rollback.ts';
+import { type CopiesOption, createCopiesOption, resolveCopiesOfPatch, resolveCopiesOfPut } from './kv-stale-copies.ts';
 import { scanSecrets } from './kv-scan.ts';
 import {
   resolveKvV2Path,
@@ -77,7 +80,7 @@ export function buildKvCommand(connectToCluster: SessionFactory): Command {
     .addCommand(enableVersioning(connect));
 }
 
-interface PutOptions extends KvWriteOptions, LiteralOption {
+interface PutOptions extends KvWriteOptions, LiteralOption, CopiesOption {
   readonly field?: string;
 }
 
@@ -95,6 +98,7 @@ function put(connect: SessionFactory): Command {
     .option('--cas <version>', 'write only if this is the current version (0: only if there is none)', parseWholeNumber)
     .option('--force', forceHelp)
     .addOption(createLiteralOption())
+    .addOption(createCopiesOption())
     .option('--field <name>', 'print only this field of the result')
     .option('-y, --yes', 'in a version 1 mount: do not ask before deleting the other fields')
     .action(async (path: string, args: string[], options: PutOptions & YesOption, self: Command) => {
@@ -103,7 +107,10 @@ function put(connect: SessionFactory): Command {
       const location = await resolveKvLocation(session, path, options);
       if (options.cas !== undefined) requireKvV2(location);
       printExpansionNotes(session.terminal, input, location);
-      const body = location.hasVersions ? { ...formatSecretBody(input), ...formatWriteOptions(options) } : input.fields;
+      const secret = await resolveCopiesOfPut(session, location, input, options);
+      const body = location.hasVersions
+        ? { ...formatSecretBody(secret), ...formatWriteOptions(options) }
+        : secret.fields;
       await confirmLoss(session, { operation: 'replace', path: location.path('data'), fields: body }, options);
       const response = await session.api.call('write', location.path('data'), body);
       const done = location.hasVersions ? '' : `Success! Data written to: ${path}`;
@@ -131,6 +138,7 @@ function patch(connect: SessionFactory): Command {
     .option('--cas <version>', 'only if this is the newest version', parseWholeNumber)
     .option('--force', forceHelp)
     .addOption(createLiteralOption())
+    .addOption(createCopiesOption())
     .addOption(
       new Option('--method <name>', 'rw reads the secret and writes it back (default: patch, or rw if denied)').choices(
         ['patch', 'rw'],
@@ -150,7 +158,13 @@ function patch(connect: SessionFactory): Command {
       const location = await resolveKvLocation(session, path, options);
       requireKvV2(location);
       printExpansionNotes(session.terminal, input, location);
-      const response = await patchSecret(session, location, { fields, references }, self.optsWithGlobals());
+      const { patch: change, ...condition } = await resolveCopiesOfPatch(
+        session,
+        location,
+        { fields, references },
+        options,
+      );
+      const response = await patchSecret(session, location, change, { ...condition, ...self.optsWithGlobals() });
       printResponse(session.terminal, response, { format: session.format, field: options.field, done: '' });
       warnOfReservedFields(session, { location, fields, options: self.optsWithGlobals<GlobalOptions>() });
     });
@@ -198,6 +212,10 @@ function patchLocally(before: ReferringSecret, change: ReferringSecret): ReturnT
   }
 }
 
+interface ReaderOption {
+  readonly reader?: EnvFileReader;
+}
+
 function get(connect: SessionFactory): Command {
   return createKvSubcommand('get', 'read a version', [
     'lockstep kv get secret/app/db',
@@ -207,14 +225,21 @@ function get(connect: SessionFactory): Command {
     .setProperties({ isSingleRequest: true })
     .option('--version <number>', 'the version to read (default: the latest)', parseWholeNumber)
     .option('--field <name>', 'print only this field of the secret')
+    .addOption(
+      new Option(
+        '--reader <program>',
+        'with --format=env: the program that reads the text (default: all of them)',
+      ).choices(envFileReaders),
+    )
     .action(
       async (
         path: string,
-        options: KvMountOption & { readonly version?: number; readonly field?: string },
+        options: KvMountOption & { readonly version?: number; readonly field?: string } & ReaderOption,
         self: Command,
       ) => {
         const isEnvFormat = self.optsWithGlobals<GlobalOptions>().format === 'env';
         if (isEnvFormat && options.field !== undefined) throw createLocalError('use either --field or --format=env');
+        if (!isEnvFormat && options.reader !== undefined) throw createLocalError('--reader needs --format=env');
         const session = connect(self, isEnvFormat ? { format: 'table' } : {});
         const location = await resolveKvLocation(session, path, options);
         if (options.version !== undefined) requireKvV2(location);
@@ -237,7 +262,7 @@ function formatSecretAsEnv(
   { terminal, settings }: CommandSession,
   { data, wrapInfo }: NodeResponse,
   location: KvLocation,
-  options: GlobalOptions,
+  options: GlobalOptions & ReaderOption,
 ): string {
   if (wrapInfo !== undefined) throw createLocalError('use either --wrap-ttl or --format=env');
   const secret = location.hasVersions ? getObjectField(data ?? {}, 'data') : data;
@@ -247,8 +272,13 @@ function formatSecretAsEnv(
   const hasConsent = createConsentCheck(terminal.homeDirectory, settings);
   try {
     const isWindows = getOperatingSystem() === 'windows';
-    return formatEnvFile(variables, { hasConsent: (name) => hasConsent(name, path), isWindows });
+    return formatEnvFile(variables, {
+      hasConsent: (name) => hasConsent(name, path),
+      isWindows,
+      reader: options.reader,
+    });
   } catch (error) {
+    if (error instanceof NoCommonFormError) throw createLocalError(error.describe('--reader'));
     if (!(error instanceof FormatError)) throw error;
     if (!(error instanceof ReservedNamesError)) throw createLocalError(error.message, 'Use --format=json.');
     throw createLocalError(

@@ -46,3 +46,13 @@ test('a value that a reference cannot take changes nothing', async () => {
     references,
   });
 });
+
+test('leaves the old value in another field only if the file declares that field', async () => {
+  const data = { PASSWORD: 'first', URL: 'db://app:first@db' };
+  await cluster.write('apps/data/copied', { data });
+  const apply = (more: object) =>
+    cluster.lockstep('apply', { secrets: { 'apps/copied': { PASSWORD: 'second', ...more } } });
+  expect(await apply({})).toMatchObject({ code: 1, err: expect.stringContaining('URL has the old value of PASSWORD') });
+  expect(await cluster.node.client.read('apps/data/copied', 'data.data')).toEqual(data);
+  expect(await apply({ URL: data.URL })).toMatchObject({ code: 0 });
+});

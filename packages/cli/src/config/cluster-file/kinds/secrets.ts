@@ -7,12 +7,14 @@ import {
   type References,
 } from '@lockstep/contract/field-references';
 import { isJsonObject } from '@lockstep/contract/json';
+import { describeStaleCopies, findStaleCopies } from '@lockstep/contract/stale-copies';
 import { listChangedFields } from '@lockstep/service/field-changes';
 import type { ApiClient } from '../../../connection/api.ts';
 import { readVersionWithReferences } from '../../../api/kv/kv-versions.ts';
 import { CliError, createLocalError } from '../../../program/failure.ts';
 import { formatPrintable, formatValue } from '../../../program/output.ts';
 import { type DeclaredResource, withKeptValues } from '../declared-resource.ts';
+import { isPluginMount } from './plugins.ts';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
 
 /** Each further attempt follows a write of another client, so only a secret that changes without pause needs more. */
@@ -26,12 +28,11 @@ export const kvSecretResourceHandler: ResourceHandler = {
     const values = location.isVersioned ? data?.['data'] : data;
     return isJsonObject(values) ? values : undefined;
   },
-  write: async (api, declared, current) => {
-    const { dataPath, isVersioned } = await locateSecret(api, declared.path);
-    // Version 1 has no check-and-set.
+  write: async (api, declared) => {
+    const { dataPath, isVersioned, isKv } = await locateSecret(api, declared.path);
     const warnings = isVersioned
       ? await writeNextVersion(api, dataPath, declared)
-      : (await api.call('write', dataPath, { ...current, ...declared.data })).warnings;
+      : await writeUnversioned(api, dataPath, declared, isKv);
     for (const warning of warnings) api.warn(formatPrintable(`${api.namespace}${declared.path}: ${warning}`));
   },
 };
@@ -62,6 +63,35 @@ async function writeNextVersion(
   }
 }
 
+/**
+ * Like {@link writeNextVersion}, for a mount without versions.
+ *
+ * @param isKv - False for another engine, in which a patch may have another meaning.
+ */
+async function writeUnversioned(
+  api: ApiClient,
+  path: string,
+  declared: DeclaredResource,
+  isKv: boolean,
+): Promise<readonly string[]> {
+  for (let attempt = 1; ; attempt++) {
+    const { data: before = {}, etag } = await api.call('read', path).catch((error: unknown) => {
+      if (error instanceof CliError && error.status === 404) return { data: {}, etag: '' };
+      throw error;
+    });
+    const { fields: data } = followReferences(withKeptValues(declared, before), { fields: before, references: {} });
+    try {
+      if (isKv && etag !== undefined) return (await api.call('patch', path, { data, etag })).warnings;
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      if (error.code === 'failed-precondition' && attempt < writeAttemptsMax) continue;
+      // Vault, to which a mount may be forwarded, has no conditional write.
+      if (error.status !== 405) throw error;
+    }
+    return (await api.call('write', path, data)).warnings;
+  }
+}
+
 /** Sets the declared fields, and expands the references of the fields that the file leaves. */
 function followReferences(
   { data, generated, ignored }: DeclaredResource,
@@ -73,7 +103,16 @@ function followReferences(
   const fields = { ...base.fields, ...data };
   try {
     const followers = listFollowers(references, listChangedFields(base.fields, fields));
-    return { fields: expandReferences({ fields, references }), followers };
+    const expanded = expandReferences({ fields, references });
+    const stale = findStaleCopies(base.fields, { fields: expanded, references }).filter(
+      ({ field }) => !Object.hasOwn(data, field),
+    );
+    if (stale.length > 0)
+      throw createLocalError(
+        formatPrintable(describeStaleCopies(stale)),
+        'Declare each such field with the value that it should have, or turn it into a reference with lockstep kv edit.',
+      );
+    return { fields: expanded, followers };
   } catch (error) {
     throw error instanceof LockstepError ? createLocalError(error.message) : error;
   }
@@ -83,9 +122,10 @@ function followReferences(
 async function locateSecret(
   api: ApiClient,
   path: string,
-): Promise<{ readonly dataPath: string; readonly isVersioned: boolean }> {
+): Promise<{ readonly dataPath: string; readonly isVersioned: boolean; readonly isKv: boolean }> {
   const { data = {} } = await api.call('read', `sys/internal/ui/mounts/${path}`);
   const mount = formatValue(data['path'] ?? '');
   const isVersioned = (data['options'] as JsonObject | null)?.['version'] === '2';
-  return { dataPath: isVersioned ? `${mount}data/${path.slice(mount.length)}` : path, isVersioned };
+  const isKv = data['type'] === 'kv' && !isPluginMount(data);
+  return { dataPath: isVersioned ? `${mount}data/${path.slice(mount.length)}` : path, isVersioned, isKv };
 }

@@ -1,0 +1,175 @@
+// Finds the plain fields of a KV secret that a write would leave with the old value of another field, such as a URL
+// with the old password. The server, the CLI and the console share this module. It takes linear time.
+import { createTextFinder } from './base/find-texts.ts';
+import { LockstepError } from './errors.ts';
+import { expandReferences, formatFieldNames, type ReferringSecret } from './field-references.ts';
+import { formatTemplate, markUrlText, type Reference } from './reference-template.ts';
+
+/** A shorter value appears in other fields by chance, so it counts only in the place of a password. */
+const longValueLengthMin = 16;
+/** A longer value counts only as a whole field. This keeps the index small when a key or a certificate changes. */
+const embeddedValueLengthMax = 1024;
+/** Maximum length of a password within a URL or a connection string, as it is written there. */
+const passwordLengthMax = 256;
+/** Maximum number of `@` at which the password of a URL may end. One that is not encoded can contain some. */
+const passwordEndsMax = 4;
+
+type Fields = { readonly [name: string]: unknown };
+
+export interface StaleCopy {
+  readonly field: string;
+  /** The changed fields whose old values it has. */
+  readonly sources: readonly string[];
+  /** The reference that would make it follow them. Undefined if a source is ambiguous, or no reference can name it. */
+  readonly template: string | undefined;
+}
+
+/** A part of a field's text, and the value for which it stands. */
+interface Span {
+  readonly start: number;
+  readonly end: number;
+  readonly value: string;
+}
+
+/** @param after - The secret after the write, with its references expanded. */
+export function findStaleCopies(before: Fields, after: ReferringSecret<unknown>): readonly StaleCopy[] {
+  const sourcesByValue = indexChangedFields(before, after.fields);
+  if (sourcesByValue.size === 0) return [];
+  const unchanged = Object.entries(after.fields).flatMap(([field, text]) =>
+    typeof text === 'string' && text === before[field] && !Object.hasOwn(after.references, field)
+      ? { field, text }
+      : [],
+  );
+  const longest = unchanged.reduce((length, { text }) => Math.max(length, text.length), 0);
+  const findLongValues = createTextFinder(
+    [...sourcesByValue.keys()].filter(
+      ({ length }) => length >= longValueLengthMin && length <= Math.min(longest, embeddedValueLengthMax),
+    ),
+  );
+  return unchanged.flatMap(({ field, text }) => {
+    const spans = [
+      ...(text.length >= longValueLengthMin ? [{ start: 0, end: text.length, value: text }] : []),
+      ...listPasswords(text),
+      ...findLongValues(text).map(({ start, text: value }) => ({ start, end: start + value.length, value })),
+    ];
+    const copies = spans.flatMap((span) => {
+      const source = sourcesByValue.get(span.value);
+      return source === undefined ? [] : { ...span, ...source };
+    });
+    return copies.length === 0 ? [] : describeCopy(field, text, copies);
+  });
+}
+
+/** Returns a clause that names the fields, and no value. */
+export function describeStaleCopies(copies: readonly StaleCopy[]): string {
+  const fields = formatFieldNames(copies.map(({ field }) => field));
+  const sources = formatFieldNames([...new Set(copies.flatMap((copy) => copy.sources))]);
+  return `${fields} ${copies.length === 1 ? 'has' : 'have'} the old value of ${sources}`;
+}
+
+/**
+ * Turns the copies into references, and expands them.
+ *
+ * @throws {LockstepError} `invalid-input` if a copy has no template, and as {@link expandReferences} does.
+ */
+export function followStaleCopies<Value>(
+  secret: ReferringSecret<Value>,
+  copies: readonly StaleCopy[],
+): ReferringSecret<Value> {
+  const added = copies.map(({ field, sources, template }) => {
+    if (template !== undefined) return [field, template] as const;
+    throw new LockstepError('invalid-input', `${field} cannot follow ${formatFieldNames(sources)}; set its value too`);
+  });
+  const references = { ...secret.references, ...Object.fromEntries(added) };
+  return { fields: expandReferences({ fields: secret.fields, references }), references };
+}
+
+/** Reports whether a field is a URL or a connection string with a password. */
+export function containsPassword(value: unknown): boolean {
+  return typeof value === 'string' && listPasswords(value).some(({ start, end }) => end > start);
+}
+
+interface Source {
+  readonly name: string;
+  /** True if fields with the same old value get different new ones. */
+  readonly isAmbiguous: boolean;
+}
+
+/** Returns the changed fields by their old values. */
+function indexChangedFields(before: Fields, after: Fields): ReadonlyMap<string, Source> {
+  const named = Object.entries(before).flatMap(([name, value]) => {
+    const text = toText(value);
+    return text === '' ? [] : { name, text };
+  });
+  const sources = new Map<string, Source>();
+  for (const [text, fields] of Map.groupBy(named, (one) => one.text)) {
+    // A user and her password can be equal, as with `postgres`. A copy in a password's place is then the password's.
+    const passwords = text.length < longValueLengthMin ? fields.filter(({ name }) => /pass|pwd/i.test(name)) : [];
+    const changed = (passwords.length > 0 ? passwords : fields).filter(
+      ({ name }) => Object.hasOwn(after, name) && toText(after[name]) !== text,
+    );
+    const [first] = changed;
+    if (first === undefined) continue;
+    const isAmbiguous = changed.some(({ name }) => after[name] !== after[first.name]);
+    sources.set(text, { name: first.name, isAmbiguous });
+  }
+  return sources;
+}
+
+function toText(value: unknown): string {
+  return typeof value === 'string' || typeof value === 'number' ? String(value) : '';
+}
+
+/** Lists each text that could be the password of a URL, a DSN such as `user:password@tcp(db)`, or a setting. */
+function listPasswords(text: string): readonly Span[] {
+  const spans: Span[] = [];
+  const add = (start: number, written: string, value = written): void => {
+    spans.push({ start, end: start + written.length, value });
+    if (value.includes('%')) spans.push({ start, end: start + written.length, value: decodePercents(value) });
+  };
+  for (const match of text.matchAll(/(?:\/\/|^)[^\s:/]*:(?!\/\/)/g)) {
+    const start = match.index + match[0].length;
+    const parts = text.slice(start, start + passwordLengthMax + 1).split('@', passwordEndsMax + 1);
+    for (let count = 1; count < parts.length; count++) add(start, parts.slice(0, count).join('@'));
+  }
+  for (const match of text.matchAll(/(?:password|passwd|pwd) *= */gi)) {
+    const start = match.index + match[0].length;
+    const rest = text.slice(start, start + passwordLengthMax);
+    const enclosed = /^(?:"(?:[^"]|"")*"|'(?:[^'\\]|''|\\.)*'|\{(?:[^}]|\}\})*\})/.exec(rest)?.[0].slice(1, -1);
+    if (enclosed !== undefined) {
+      add(start + 1, enclosed);
+      add(start + 1, enclosed, enclosed.replace(/(["'}])\1|\\(['\\])/g, '$1$2'));
+    }
+    for (const separator of [/;/, /\s/, /[&,]/]) add(start, (rest.split(separator, 1)[0] ?? '').trimEnd());
+  }
+  return spans;
+}
+
+function decodePercents(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+/** Of copies that overlap, the first and longest counts. */
+function describeCopy(field: string, text: string, copies: readonly (Span & Source)[]): StaleCopy {
+  const texts: string[] = [];
+  const references: Reference[] = [];
+  const oldValues = new Map<string, string>();
+  let canFollow = true;
+  let offset = 0;
+  for (const { start, end, value, name, isAmbiguous } of copies.toSorted(
+    (a, b) => a.start - b.start || b.end - a.end,
+  )) {
+    if (start < offset) continue;
+    texts.push(text.slice(offset, start));
+    references.push({ name, filter: undefined, fallback: undefined });
+    if (!oldValues.has(name)) canFollow &&= !isAmbiguous && /^[A-Za-z_]\w*$/.test(name);
+    oldValues.set(name, value);
+    offset = end;
+  }
+  const template = markUrlText({ texts: [...texts, text.slice(offset)], references }, (name) => oldValues.get(name));
+  return { field, sources: [...oldValues.keys()], template: canFollow ? formatTemplate(template) : undefined };
+}
