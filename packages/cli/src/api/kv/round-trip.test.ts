@@ -60,7 +60,10 @@ it('reads any variables back from .env text', async () => {
   // No variable can have a NUL character.
   const values = fc.array(oddText.filter((text) => !text.includes('\0')));
   const property = fc.property(values, savers, (list, save) => {
-    const text = formatEnvFile(list.map((value, index) => ({ name: `V${index}`, value })), { reader: 'shell' });
+    const text = formatEnvFile(
+      list.map((value, index) => ({ name: `V${index}`, value })),
+      { reader: 'shell' },
+    );
     expect([...parseEnvFile(save(text)).variables.values()]).toEqual(list);
   });
   await fc.assert(property, options);
