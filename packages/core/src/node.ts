@@ -21,6 +21,7 @@ export function startNode(options: NodeOptions): ConsensusNode {
     isLeaderInTerm: (term) => node.core.role === 'leader' && node.core.term === term,
     stateSynced: (index) => node.compaction.synced(index),
     status: () => node.status(),
+    isLeader: () => node.core.role === 'leader',
     problems: node.problems,
     load: () => getRaftNodeLoad(node),
     quarantine: () => node.quarantine,

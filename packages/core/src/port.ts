@@ -57,6 +57,8 @@ export interface Consensus {
    */
   readonly stateSynced: (index: LogIndex) => void;
   readonly status: () => NodeStatus;
+  /** Returns whether this node is the leader. Unlike `status`, it builds nothing. */
+  readonly isLeader: () => boolean;
   /**
    * Returns the reason why this node was taken out of service after a disk rollback, or undefined if it was not. Such a
    * node does not vote, acknowledge entries or respond.

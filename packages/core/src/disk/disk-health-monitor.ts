@@ -60,6 +60,7 @@ export class DiskHealthMonitor {
       contacts: node.members.map((contact) => contact.node),
       send,
       own: () => this.#buildLocalReport(),
+      checkpoint: () => node.machine.checkpoint?.(),
       run: node.random(2 ** 47),
       memory,
       needed: () => node.machine.neededVersion?.() ?? 0,
@@ -95,6 +96,11 @@ export class DiskHealthMonitor {
   /** Whether client writes are refused for lack of disk space. */
   get refusesWrites(): boolean {
     return this.#gate.refusesWrites;
+  }
+
+  /** Whether the last tick found no problem of this node, and the log store has no call that could stall. */
+  get isIdle(): boolean {
+    return this.#reportedProblems === '' && this.#options.node.store.stats().oldestPendingMs === 0;
   }
 
   /** Runs the disk checks and transfers leadership after a sustained stall. Call once per tick. */
@@ -218,7 +224,7 @@ export class DiskHealthMonitor {
       stopBytes,
       build: node.build ?? { supportedVersion: 0, program: '' },
       spaceShortage: node.machine.spaceShortage?.(),
-      checkpoint: node.machine.checkpoint?.(),
+      checkpoint: undefined,
       region: node.region,
       problems: this.#options.problems.listOwn(),
       voters: this.#options.memberships.current.voters,

@@ -5,6 +5,8 @@ import type { Clock } from '../clocks/timings.ts';
  * then reads pending messages before running the next Raft tick.
  */
 const processPauseThresholdTicks = 4;
+/** Longest time between the ticks of an idle node, in tick periods. Waking up is most of the CPU time of such a node. */
+const idleTickPeriods = 20;
 
 export interface RaftDriverLoopOptions {
   readonly clock: Clock;
@@ -13,12 +15,17 @@ export interface RaftDriverLoopOptions {
   readonly schedule: (turn: () => void) => void;
   /** Runs one iteration, after the queued callbacks. `isTick` is true if a Raft tick is due. */
   readonly turn: (isTick: boolean) => void;
+  /** Returns whether nothing depends on the rate of ticks until the next iteration. */
+  readonly isIdle: () => boolean;
   readonly onError: (error: unknown) => void;
 }
 
 /**
  * Runs all of a node's Raft work serially, one iteration at a time. Ticks missed during a process pause are skipped.
  * Replaying them could start an election before the node has read the leader's pending messages.
+ *
+ * An idle node wakes for a tick only every `idleTickPeriods`. Any other iteration includes the tick that is due, so it
+ * works with the same information as on a busy node.
  */
 export class RaftDriverLoop {
   readonly #options: RaftDriverLoopOptions;
@@ -26,6 +33,7 @@ export class RaftDriverLoop {
   #isScheduled = false;
   #isStopped = false;
   #isTickDue = false;
+  #isIdle = false;
   #lastTimerMs: number;
   #cancelTimer: () => void = () => undefined;
   turnCount = 0;
@@ -75,9 +83,10 @@ export class RaftDriverLoop {
       const queued = this.#queue;
       this.#queue = [];
       for (const run of queued) run();
-      const isTick = this.#isTickDue;
+      const isTick = this.#isTickDue || this.#takeIdleTick();
       this.#isTickDue = false;
       this.#options.turn(isTick);
+      if (isTick || this.#isIdle) this.#updateTimer(isTick, queued.length === 0 && this.#options.isIdle());
     } catch (error) {
       // Stop the node, because it cannot continue safely after an unexpected error in Raft, the log store or the state
       // machine.
@@ -86,8 +95,29 @@ export class RaftDriverLoop {
     }
   }
 
-  #armTimer(): void {
-    this.#cancelTimer = this.#options.clock.setTimer(this.#options.tickMs, () => this.#timerFired());
+  /** Returns whether an idle node has skipped a tick, which the caller must then run. */
+  #takeIdleTick(): boolean {
+    if (!this.#isIdle) return false;
+    const nowMs = this.#options.clock.nowMs();
+    if (nowMs - this.#lastTimerMs < this.#options.tickMs) return false;
+    this.#lastTimerMs = nowMs;
+    this.tickPeriods = 1;
+    return true;
+  }
+
+  /** Sets the timer again if the node becomes idle or busy, or has ticked while idle. */
+  #updateTimer(hasTicked: boolean, isIdle: boolean): void {
+    const isSet = isIdle ? !hasTicked : !this.#isIdle;
+    if (isSet || this.#isStopped) return;
+    const { clock, tickMs } = this.#options;
+    this.#isIdle = isIdle;
+    this.#cancelTimer();
+    if (isIdle) this.#cancelTimer = clock.setTimer(idleTickPeriods * tickMs, () => this.wake());
+    else this.#armTimer(Math.max(0, Math.ceil(this.#lastTimerMs + tickMs - clock.nowMs())));
+  }
+
+  #armTimer(delayMs = this.#options.tickMs): void {
+    this.#cancelTimer = this.#options.clock.setTimer(delayMs, () => this.#timerFired());
   }
 
   #timerFired(): void {

@@ -22,6 +22,7 @@ import { PeerMessenger } from './peer-messenger.ts';
 import { createSnapshotPuller } from '../snapshot/create-snapshot-puller.ts';
 import { generateFirstRequestId, ProposalQueue } from '../proposals/proposals.ts';
 import { createMembershipApplier } from './membership-applier.ts';
+import { listMemberIds } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Entry, Message, Ready, SnapshotMeta } from '../raft/types.ts';
 import { ReadIndexQueue } from '../proposals/reads.ts';
@@ -197,6 +198,7 @@ export class Driver {
       tickMs: this.#timings.tickMs,
       schedule: this.#options.schedule ?? ((turn) => void setImmediate(turn)),
       turn: (isTick) => this.#turn(isTick),
+      isIdle: () => this.#isIdle(),
       onError: (error) => {
         this.#stop();
         this.#options.onFatal(error);
@@ -315,8 +317,18 @@ export class Driver {
     this.#messenger.flush(isTick ? 'all' : 'urgent');
     // Schedule another iteration only if this one made progress and work remains. Otherwise wait for the next input or
     // tick.
+    if (rounds > 0 && this.#hasWork()) this.loop.wake();
+  }
+
+  #hasWork(): boolean {
     const isWaiting = this.proposals.waitingCount > 0 || this.reads.hasWaiting || this.leaderRequests.calls.hasWaiting;
-    if (rounds > 0 && (isWaiting || this.core.hasReady())) this.loop.wake();
+    return isWaiting || this.core.hasReady();
+  }
+
+  /** Only a leader without peers can be idle, because heartbeats and election timeouts count ticks. */
+  #isIdle(): boolean {
+    if (this.core.role !== 'leader' || listMemberIds(this.membership.current).length > 1) return false;
+    return !this.#hasWork() && this.feed.applied === this.core.lastIndex && this.#commits.isEmpty && this.#disk.isIdle;
   }
 
   #tick(): void {

@@ -40,6 +40,8 @@ export interface StatusReportExchangeOptions {
   readonly contacts: readonly NodeId[];
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly own: () => MemberStatusReport;
+  /** Chooses the state digest of a report that is sent. Only peers compare digests, so `own` need not have one. */
+  readonly checkpoint?: () => MemberStatusReport['checkpoint'];
   /** Random id of this process, generated at startup. */
   readonly run: number;
   readonly memory: PeerTermAndCommitIndexStore | undefined;
@@ -83,9 +85,11 @@ export class StatusReportExchange {
     const nowMs = clock.nowMs();
     if (!haveProblemsChanged && nowMs - this.#lastSentMs < statusReportIntervalMs) return;
     this.#lastSentMs = nowMs;
-    const message = this.#buildMessage();
     const members = listMemberIds(membership());
-    for (const node of members.length > 0 ? members : contacts) if (node !== id) send(node, message);
+    const peers = (members.length > 0 ? members : contacts).filter((node) => node !== id);
+    if (peers.length === 0) return;
+    const message = this.#buildMessage();
+    for (const node of peers) send(node, message);
   }
 
   greeting(): readonly PeerMessage[] {
@@ -190,8 +194,12 @@ export class StatusReportExchange {
   }
 
   #buildMessage(): PeerMessage {
-    const { id, own, run } = this.#options;
+    const { id, own, checkpoint, run } = this.#options;
     this.#sequence++;
-    return { kind: 'report', from: id, report: { ...own(), run, sequence: this.#sequence } };
+    return {
+      kind: 'report',
+      from: id,
+      report: { ...own(), checkpoint: checkpoint?.(), run, sequence: this.#sequence },
+    };
   }
 }

@@ -36,6 +36,11 @@ export class GroupCommit {
     this.#onDurable = onDurable;
   }
 
+  /** Whether every batch has been written. */
+  get isEmpty(): boolean {
+    return this.#waiting.length === 0 && this.#writing.length === 0;
+  }
+
   /** Queues a batch and the messages that depend on it. Returns the messages that can be sent immediately. */
   add(batch: PersistBatch | undefined, messages: readonly Message[]): readonly Message[] {
     if (batch !== undefined) {

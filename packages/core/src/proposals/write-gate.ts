@@ -41,7 +41,8 @@ export class DiskFullWriteGuard {
    * leader.
    */
   get refusesWrites(): boolean {
-    return this.#refusesWrites;
+    // An idle leader ticks rarely, so its own disk counts before the next tick.
+    return this.#refusesWrites || (this.#options.core.role === 'leader' && isFull(this.#options.ownLevel()));
   }
 
   /** Re-evaluates free space across the voters. Call once per tick. */
