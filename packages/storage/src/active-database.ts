@@ -3,6 +3,7 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import type { ActiveDatabaseCalls } from './active-database-main.ts';
+import { ListCache } from './list-cache.ts';
 import {
   type CompactionScope,
   type DatabaseFiles,
@@ -26,6 +27,7 @@ export class ActiveDatabase {
   readonly #thread: StorageThread<ActiveDatabaseCalls>;
   readonly #handle: StateDatabase;
   readonly #lists = new Set<Promise<unknown>>();
+  readonly #results = new ListCache();
   #compaction: Promise<void> | undefined;
   #batchNumber: number;
 
@@ -59,20 +61,25 @@ export class ActiveDatabase {
   }
 
   /** Lists keys in byte order. The result may reflect a write that is in flight, but none that starts later. */
-  listKeys(range: ListRequest): Promise<readonly string[]> {
-    const list = this.#thread.call('listKeys', range).finally(() => this.#lists.delete(list));
-    this.#lists.add(list);
-    return list;
+  async listKeys(range: ListRequest): Promise<readonly string[]> {
+    this.#thread.throwIfStopped();
+    return await this.#results.list(range, () => {
+      const list = this.#thread.call('listKeys', range).finally(() => this.#lists.delete(list));
+      this.#lists.add(list);
+      return list;
+    });
   }
 
   /** Applies a batch atomically. It is not durable until `sync`. Wait for one write before starting the next. */
   async write(writes: EncodedWriteBatch): Promise<void> {
+    this.#results.suspend();
     // Earlier lists must not see this batch, but it need not wait for their results.
     if (this.#lists.size > 0) await this.#thread.call('awaitSnapshots', undefined);
     // A node that cannot list keys must stop, and a failed write stops it.
     this.#thread.throwIfStopped();
     await this.#handle.write(this.#addBatchMarker(writes));
     this.#batchNumber++;
+    this.#results.resume();
   }
 
   /** Makes all writes durable. See also `readSyncedBatchNumber`. */
