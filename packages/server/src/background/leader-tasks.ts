@@ -6,7 +6,7 @@ import type { Runtime } from '../request/runtime/runtime.ts';
 export interface LeaderTask {
   /** A unique noun phrase without secrets, for the log and `lockstep doctor`. */
   readonly name: string;
-  /** Delay before the first round, and between the end of a round and the next. */
+  /** Approximate delay before the first round, and between the end of a round and the next. */
   readonly intervalMs: number;
   /**
    * Runs one round. Its writes fail once a restore has replaced the state. A result of true starts the next at once.
@@ -32,7 +32,7 @@ export interface Round {
 
 interface NodeRole {
   readonly sealController: { readonly isSealed: boolean };
-  readonly consensus: Pick<Consensus, 'status'>;
+  readonly consensus: Pick<Consensus, 'isLeader'>;
 }
 
 interface RunnerOptions extends NodeRole {
@@ -114,5 +114,5 @@ export class LeaderTaskRunner {
 }
 
 export function isUnsealedLeader({ sealController, consensus }: NodeRole): boolean {
-  return !sealController.isSealed && consensus.status().raft.role === 'leader';
+  return !sealController.isSealed && consensus.isLeader();
 }

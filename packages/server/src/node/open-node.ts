@@ -318,6 +318,7 @@ async function openStateDatabase(
     onCorruption: (reason) => {
       log.named('storage').error('state-corrupt', { reason });
       callbacks.corrupt();
+      repair.watch();
     },
     describeRemedy: () => repair.remedy,
     onSnapshotFailure: (error) => logTaskFailure(log.named('storage'), 'snapshot-failed', error),

@@ -67,6 +67,7 @@ export class StateRepair {
   readonly #options: StateRepairOptions;
   #parts: StartedParts | undefined;
   #isRebuilding: boolean;
+  #isClosed = false;
   #timer: NodeJS.Timeout | undefined;
   #finishing: Promise<void> | undefined;
 
@@ -121,11 +122,19 @@ export class StateRepair {
   /** Starts to watch the running node, to end its rebuild or to restart it for one. */
   start(parts: StartedParts): void {
     this.#parts = parts;
-    this.#timer = setInterval(() => this.#poll(parts), rebuildPollIntervalMs).unref();
+    this.watch();
     this.#options.opened.defer(async () => {
+      this.#isClosed = true;
       clearInterval(this.#timer);
       await this.#finishing;
     });
+  }
+
+  /** Polls the state until it is intact and needs no rebuild. Call it when the state is found to be corrupt. */
+  watch(): void {
+    const parts = this.#parts;
+    if (parts === undefined || this.#isClosed) return;
+    this.#timer ??= setInterval(() => this.#poll(parts), rebuildPollIntervalMs).unref();
   }
 
   #poll({ state }: StartedParts): void {
@@ -134,7 +143,10 @@ export class StateRepair {
       if (!this.#isOnlyVoter() || this.#findObstacleWhileRunning() !== undefined) return;
       clearInterval(this.#timer);
       restart();
-    } else if (this.#isRebuilding && state.appliedIndex >= (raftLog?.stored.lastIndex ?? 0)) {
+    } else if (!this.#isRebuilding) {
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    } else if (state.appliedIndex >= (raftLog?.stored.lastIndex ?? 0)) {
       this.#isRebuilding = false;
       this.#finishing = this.#finish(state).catch((error: unknown) => logTaskFailure(log, 'rebuild-failed', error));
     }

@@ -20,6 +20,7 @@
 // - Design: "audit" in docs/design/invariants.md has the invariants of the lines and files.
 import { randomUUID } from 'node:crypto';
 import { type AuditChainHeadPublisherOptions, AuditChainHeadPublisher } from './head-publisher.ts';
+import { setAlignedTimer } from '../../../background/aligned-timer.ts';
 import type { Feature } from '../../feature.ts';
 import { auditEngine } from '@lockstep/engine-system/audit/engine';
 import { type AuditRouteOptions, createAuditDeviceRoutes } from './device-routes.ts';
@@ -48,6 +49,7 @@ export const auditFeature: Feature<unknown, Dependencies> = {
       devices: node.auditDevices.devices,
       node: node.consensus.status().id,
       nodeName: node.config.node.name,
+      setTimer: setAlignedTimer,
       isReady: () => node.canReadState() && node.consensus.status().raft.leader !== 0,
       onFault: (error) => logTaskFailure(node.log.named('audit'), 'audit-heads-publish-failed', error),
     });

@@ -63,7 +63,7 @@ export class AuditChainHeadPublisher {
 
   async #tryPublish(): Promise<void> {
     try {
-      if (this.#options.isReady()) await this.#publish();
+      await this.#publish();
       this.#failureCode = undefined;
     } catch (error) {
       // Only report the error. Publishing is retried at the next interval.
@@ -76,7 +76,7 @@ export class AuditChainHeadPublisher {
   async #publish(): Promise<void> {
     const { devices, runtime, node, nodeName } = this.#options;
     const heads = devices.heads().filter(({ run, sequence }) => sequence > (this.#published.get(run) ?? 0));
-    if (heads.length === 0) return;
+    if (heads.length === 0 || !this.#options.isReady()) return;
     // Flush the audit logs first, so that a published hash never refers to a line lost in a power failure.
     await devices.sync();
     if (!this.#options.isReady()) return;
