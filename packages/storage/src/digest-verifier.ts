@@ -2,7 +2,8 @@ import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { RecordDecryptor } from '@lockstep/seal/aead';
 import type { RecordDecryptionKeys } from '@lockstep/seal/record-sealer';
-import { digestBytes, StateRecordHasher } from './state-record-hasher.ts';
+import type { StoredRecord } from './state-database.ts';
+import { digestBytes, StateRecordHasher, xorDigest } from './state-record-hasher.ts';
 import { decryptStateValue, type VersionedValue } from './stored-value.ts';
 
 /** The keys that another thread needs to compute the state digest. */
@@ -31,12 +32,28 @@ export class DigestVerifier {
 
   /** Adds a record. Throws a corruption error if it fails to decrypt. */
   add(fullKey: string, value: Uint8Array): void {
-    this.#tools?.hasher.toggle(this.#digest, fullKey, decryptRecord(this.#tools.decryptor, fullKey, value));
+    this.#toggle(this.#digest, fullKey, value);
+  }
+
+  /** Returns the digest of some records, without adding them. Throws like `add`. */
+  computeDigest(records: readonly StoredRecord[]): Uint8Array {
+    const digest = new Uint8Array(digestBytes);
+    for (const [fullKey, value] of records) this.#toggle(digest, fullKey, value);
+    return digest;
+  }
+
+  /** Adds records by a result of `computeDigest`. */
+  addDigest(digest: Uint8Array): void {
+    xorDigest(this.#digest, digest);
   }
 
   dropKeys(): void {
     this.#tools?.hasher.wipe();
     this.#tools = undefined;
+  }
+
+  #toggle(digest: Uint8Array, fullKey: string, value: Uint8Array): void {
+    this.#tools?.hasher.toggle(digest, fullKey, decryptRecord(this.#tools.decryptor, fullKey, value));
   }
 }
 

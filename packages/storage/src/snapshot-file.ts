@@ -81,7 +81,7 @@ export function encodeSnapshotHeader({ clusterId, applied, control, restored, di
 
 /** Encodes pairs of a key and a value, which must be in byte order of their keys. */
 export function encodeSnapshotRecords(records: readonly (readonly [string, Uint8Array])[]): Buffer {
-  const data = Buffer.alloc(records.reduce((sum, [key, value]) => sum + 7 + Buffer.byteLength(key) + value.length, 0));
+  const data = Buffer.alloc(records.reduce((sum, record) => sum + getSnapshotRecordBytes(record), 0));
   let offset = 0;
   for (const [key, value] of records) {
     const keyLength = data.write(key, offset + 3);
@@ -92,6 +92,10 @@ export function encodeSnapshotRecords(records: readonly (readonly [string, Uint8
     offset += 7 + keyLength + value.length;
   }
   return data;
+}
+
+export function getSnapshotRecordBytes([key, value]: readonly [string, Uint8Array]): number {
+  return 7 + Buffer.byteLength(key) + value.length;
 }
 
 /** Encodes the end of a snapshot file, and returns the file's hash. `preceding` has hashed all earlier bytes. */

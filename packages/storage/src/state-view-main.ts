@@ -1,4 +1,4 @@
-// Entry point of the thread of a `StateView`.
+// Entry point of the thread of a `StateView`. It serves one view at a time.
 import { assert } from '@lockstep/contract/errors';
 import type { DigestKeys } from './digest-verifier.ts';
 import type { SnapshotHeader } from './snapshot-file.ts';
@@ -10,10 +10,14 @@ export type StateViewCalls = {
   readonly open: (
     source: StateViewReaderOptions & { readonly path: string },
   ) => Promise<{ readonly header: SnapshotHeader; readonly estimatedBytes: number }>;
-  readonly useKeys: (keys: DigestKeys | undefined) => Promise<void>;
+  readonly useKeys: (use: {
+    readonly keys: DigestKeys | undefined;
+    readonly runs: Uint8Array | undefined;
+  }) => Promise<void>;
   readonly dropKeys: (nothing: undefined) => Promise<void>;
   readonly read: (offset: number) => Promise<SnapshotBlock>;
-  readonly close: (nothing: undefined) => Promise<void>;
+  /** Returns the result of `StateViewReader.exportRuns`. */
+  readonly close: (nothing: undefined) => Promise<Uint8Array | undefined>;
 };
 
 function createCalls(): StateViewCalls {
@@ -25,7 +29,7 @@ function createCalls(): StateViewCalls {
       reader = new StateViewReader(database.snapshot(), options);
       return { header: reader.header, estimatedBytes: database.estimateBytes() };
     },
-    useKeys: async (keys) => reader?.useKeys(keys),
+    useKeys: async ({ keys, runs }) => reader?.useKeys(keys, runs),
     dropKeys: async () => reader?.dropKeys(),
     read: async (offset) => {
       assert(reader !== undefined, 'a view is opened before it is read');
@@ -33,7 +37,11 @@ function createCalls(): StateViewCalls {
     },
     close: async () => {
       reader?.dropKeys();
+      const runs = reader?.exportRuns();
+      reader = undefined;
       await database?.close();
+      database = undefined;
+      return runs;
     },
   };
 }

@@ -7,11 +7,13 @@ import {
   encodeSnapshotRecords,
   encodeSnapshotTrailer,
   formatSnapshotId,
+  getSnapshotRecordBytes,
   type SnapshotHeader,
 } from './snapshot-file.ts';
-import type { DatabaseSnapshot } from './state-database.ts';
+import type { DatabaseSnapshot, StoredRecord } from './state-database.ts';
 import { stateStorageKeyPrefix } from './state-key.ts';
 import { readStateMetadata } from './state-metadata.ts';
+import { endsRun, VerifiedRuns } from './verified-runs.ts';
 
 /** Consecutive bytes of a snapshot file. */
 export interface SnapshotBlock {
@@ -51,6 +53,7 @@ export class StateViewReader {
   /** The offset of each block of records, and the key that precedes it. The last block has not been read yet. */
   readonly #starts: { readonly offset: number; readonly afterKey: string }[];
   #verifier = new DigestVerifier(undefined);
+  #runs = new VerifiedRuns();
   #records = 0;
   #trailer: SnapshotBlock | undefined;
 
@@ -67,9 +70,19 @@ export class StateViewReader {
     this.#starts = [{ offset: this.#head.length, afterKey: stateStorageKeyPrefix }];
   }
 
-  /** Verifies the records with `keys`. Call before the first read. */
-  useKeys(keys: DigestKeys | undefined): void {
+  /**
+   * Verifies the records with `keys`. Call before the first read.
+   *
+   * @param runs - The result of `exportRuns` of an earlier view with the same keys.
+   */
+  useKeys(keys: DigestKeys | undefined, runs?: Uint8Array): void {
     this.#verifier = new DigestVerifier(keys);
+    this.#runs = new VerifiedRuns(runs);
+  }
+
+  /** Returns this view's runs, or undefined unless it has verified the whole state. */
+  exportRuns(): Uint8Array | undefined {
+    return this.#trailer?.end?.digest === undefined ? undefined : this.#runs.export();
   }
 
   dropKeys(): void {
@@ -96,7 +109,8 @@ export class StateViewReader {
     if (last === undefined) return this.#finish(start.offset);
     const data = encodeSnapshotRecords(records);
     if (isUnread) {
-      for (const [fullKey, value] of records) this.#verify(fullKey, value);
+      this.#verify(records, data);
+      if (this.#checksLookups) for (const [fullKey, value] of records) this.#checkLookup(fullKey, value);
       this.#hash.update(data);
       this.#records += records.length;
       this.#starts.push({ offset: start.offset + data.length, afterKey: last[0] });
@@ -104,9 +118,24 @@ export class StateViewReader {
     return { offset: start.offset, data, end: undefined };
   }
 
-  #verify(fullKey: string, value: Uint8Array): void {
-    this.#verifier.add(fullKey, value);
-    if (!this.#checksLookups) return;
+  /** Adds a block's records to the digest. `data` is their encoding. */
+  #verify(records: readonly StoredRecord[], data: Uint8Array): void {
+    if (this.#verifier.digest === undefined) return;
+    const run: StoredRecord[] = [];
+    const verifyRun = (): Uint8Array => this.#verifier.computeDigest(run);
+    let start = 0;
+    let end = 0;
+    for (const record of records) {
+      run.push(record);
+      end += getSnapshotRecordBytes(record);
+      if (end < data.length && !endsRun(record[0])) continue;
+      this.#verifier.addDigest(this.#runs.getDigest(data.subarray(start, end), verifyRun));
+      run.length = 0;
+      start = end;
+    }
+  }
+
+  #checkLookup(fullKey: string, value: Uint8Array): void {
     const found = this.#snapshot.get(fullKey);
     if (found === undefined || Buffer.compare(found, value) !== 0)
       throw new LockstepError('corrupt', `at entry ${this.header.applied} a lookup and a scan return different values`);

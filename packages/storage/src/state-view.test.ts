@@ -7,8 +7,10 @@ import { createPooledRandom } from '@lockstep/seal/random';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
 import { expect, it, onTestFinished } from 'vitest';
 import { DiskBudget } from './disk-budget.ts';
+import { type RawDatabase, withRawDatabase } from './raw-database.fixture.ts';
 import { SnapshotReader, type SnapshotRecord } from './snapshot-file.ts';
 import { openStateDb, type StateDb } from './state-db.ts';
+import { mountPrefix } from './state-key.ts';
 import type { StateDbOptions } from './state-options.ts';
 import type { SnapshotSummary, StateView } from './state-view.ts';
 
@@ -66,6 +68,45 @@ it('reads as a snapshot file of the state at its index, from any offset that was
   for await (const batch of reader.records()) records.push(...batch);
   await reader.close();
   expect(records.filter(({ value }) => value.length > 10_000)).toHaveLength(300);
+});
+
+async function readWhole(state: StateDb): Promise<SnapshotSummary> {
+  const view = await state.openView('a test');
+  try {
+    return (await readFrom(view, 0)).end;
+  } finally {
+    await view.close();
+  }
+}
+
+it('computes the digest of each state, whatever an earlier view has verified', async () => {
+  const { state } = await openFilled();
+  for (const key of ['é7', 'new', 'é7']) {
+    expect((await readWhole(state)).digest).toEqual(new Uint8Array(state.integrity.digest ?? []));
+    state.applyEntry(LogIndex(state.appliedIndex + 1), (writer) => writer.mount(MountId('kv')).put(key, Buffer.of(1)));
+  }
+  state.clearPlaintext();
+  expect((await readWhole(state)).digest).toEqual(new Uint8Array(state.integrity.digest ?? []));
+});
+
+const storedKey = (key: string): string => mountPrefix(MountId('kv')) + key;
+
+it.each<[string, (database: RawDatabase) => Promise<void>]>([
+  ['deleted', ({ del }) => del(storedKey('é7'))],
+  ['moved', ({ get, put }) => put(storedKey('é7'), get(storedKey('é8')) ?? Buffer.of())],
+  [
+    'changed in its tag',
+    ({ get, put }) =>
+      put(
+        storedKey('é7'),
+        Buffer.from(get(storedKey('é7')) ?? []).map((byte, at, { length }) => byte ^ Number(at === length - 1)),
+      ),
+  ],
+])('fails if a record was %s after an earlier view verified it', async (_name, damage) => {
+  const { state, directory } = await openFilled();
+  await readWhole(state);
+  await withRawDatabase(directory, damage);
+  await expect(readWhole(state)).rejects.toMatchObject({ code: 'corrupt' });
 });
 
 it('closes when its reader only repeats earlier reads', async () => {

@@ -3,9 +3,8 @@ import type { DigestKeys } from './digest-verifier.ts';
 import type { DiskReservation } from './disk-budget.ts';
 import { viewStallTimeoutMs } from './limits.ts';
 import type { SnapshotHeader } from './snapshot-file.ts';
-import type { StateViewCalls } from './state-view-main.ts';
 import type { SnapshotBlock, StateViewReaderOptions } from './state-view-reader.ts';
-import { StorageThread } from './storage-thread.ts';
+import type { ViewResources, ViewThread } from './view-resources.ts';
 
 export type { SnapshotBlock, SnapshotSummary } from './state-view-reader.ts';
 
@@ -23,6 +22,7 @@ export interface StateViewOptions extends StateViewReaderOptions {
   readonly purpose: string;
   /** An empty reservation. The view resizes and releases it. */
   readonly reservation: DiskReservation;
+  readonly resources: ViewResources;
   readonly keys: () => DigestKeys | undefined;
   readonly onCorruption: (error: LockstepError) => void;
   /** Called once the view no longer uses the database. */
@@ -38,7 +38,7 @@ export interface StateViewOptions extends StateViewReaderOptions {
  */
 export class StateView {
   readonly #options: StateViewOptions;
-  readonly #thread = new StorageThread<StateViewCalls>(new URL('./state-view-main.ts', import.meta.url));
+  readonly #thread: ViewThread;
   readonly #controller = new AbortController();
   #opened: { readonly header: SnapshotHeader; readonly estimatedBytes: number } | undefined;
   #block: SnapshotBlock | undefined;
@@ -47,23 +47,31 @@ export class StateView {
   #progressOffset = 0;
   #stallTimer: NodeJS.Timeout | undefined;
   #closing: Promise<void> | undefined;
+  /** The keys that the thread has. */
+  #keys: DigestKeys | undefined;
+  /** Whether the next view may use this one's thread and runs. */
+  #isReusable = true;
 
   /** Use `StateDb.openView`. */
   constructor(options: StateViewOptions) {
     this.#options = options;
+    this.#thread = options.resources.takeThread();
     const { signal } = options.reservation;
     signal.addEventListener('abort', () => void this.close(signal.reason));
   }
 
   /** Fixes the view's index. Called once, by `StateDb.openView`. */
   async open(): Promise<void> {
-    const { path, clusterId, checksLookups, reservation, keys } = this.#options;
+    const { path, clusterId, checksLookups, reservation, resources, keys } = this.#options;
     try {
       this.#opened = await this.#thread.call('open', { path, clusterId, checksLookups });
       this.signal.throwIfAborted();
       reservation.resize(Math.min(viewReservedBytesMax, Math.ceil(this.estimatedBytes * viewReservedRatio)));
       // Read the keys only now, so that they include every version that the view's values use.
-      await this.#thread.call('useKeys', keys());
+      this.#keys = keys();
+      // The scrub decrypts every record.
+      const runs = this.#keys === undefined || checksLookups ? undefined : resources.getRuns(this.#keys);
+      await this.#thread.call('useKeys', { keys: this.#keys, runs });
       this.signal.throwIfAborted();
       this.restartStallTimer(viewStallTimeoutMs);
     } catch (error) {
@@ -118,22 +126,37 @@ export class StateView {
 
   /** Makes the thread forget the keys. The remaining records are not verified. */
   dropKeys(): void {
+    this.#keys = undefined;
+    this.#isReusable = false;
     this.#thread.call('dropKeys', undefined).catch((error: unknown) => this.close(error));
+  }
+
+  /** Closes the view, and leaves nothing to the next one. */
+  discard(reason: LockstepError): Promise<void> {
+    this.#isReusable = false;
+    return this.close(reason);
   }
 
   /** Closes the view. Never rejects, and may be called again. */
   close(reason: unknown = new LockstepError('unavailable', `${this.#options.purpose} has ended`)): Promise<void> {
-    this.#closing ??= this.#stopThread();
+    this.#closing ??= this.#release();
     this.#controller.abort(reason);
     return this.#closing;
   }
 
-  async #stopThread(): Promise<void> {
+  async #release(): Promise<void> {
     clearTimeout(this.#stallTimer);
     this.#options.reservation.release();
     // If the thread has failed, the binding has already closed its handle.
-    await this.#thread.call('close', undefined).catch(() => undefined);
-    await this.#thread.stop();
+    const runs = await this.#thread.call('close', undefined).catch(() => {
+      this.#isReusable = false;
+      return undefined;
+    });
+    const { resources } = this.#options;
+    if (this.#isReusable && runs !== undefined && this.#keys !== undefined) resources.keepRuns(this.#keys, runs);
+    this.#keys = undefined;
+    if (this.#isReusable) resources.keepThread(this.#thread);
+    else await this.#thread.stop();
     this.#options.onClosed();
   }
 
@@ -156,6 +179,7 @@ export class StateView {
   /** Closes the view because of `error`, and returns the first reason for which it closed. */
   #fail(error: unknown): unknown {
     if (this.signal.aborted) return this.signal.reason;
+    this.#isReusable = false;
     void this.close(error);
     if (error instanceof LockstepError && error.code === 'corrupt') this.#options.onCorruption(error);
     return error;

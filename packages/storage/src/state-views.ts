@@ -2,6 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { DiskBudget } from './disk-budget.ts';
 import type { StateIntegrityTracker } from './state-integrity.ts';
 import { StateView } from './state-view.ts';
+import { ViewResources } from './view-resources.ts';
 
 /** Maximum open views of the state, for followers, backups and the scrub together. Each has a thread. */
 const openViewsMax = 8;
@@ -20,6 +21,7 @@ const stoppingMessage = 'this node is stopping; try another node';
 export class OpenStateViews {
   readonly #options: OpenStateViewsOptions;
   readonly #views = new Set<StateView>();
+  readonly #resources = new ViewResources();
   #isClosed = false;
 
   constructor(options: OpenStateViewsOptions) {
@@ -41,6 +43,7 @@ export class OpenStateViews {
       purpose,
       checksLookups,
       reservation: budget.reserve(purpose, 0),
+      resources: this.#resources,
       keys: () => integrity.exportKeys(),
       onCorruption: (error) => integrity.markCorrupt(error.message),
       onClosed: () => this.#views.delete(view),
@@ -52,6 +55,7 @@ export class OpenStateViews {
 
   dropKeys(): void {
     for (const view of this.#views) view.dropKeys();
+    void this.#resources.clear();
   }
 
   /** Closes all views and refuses new ones. */
@@ -62,6 +66,7 @@ export class OpenStateViews {
 
   /** Closes the views that are open now. Their readers get `unavailable` with `message`. */
   async closeAll(message: string): Promise<void> {
-    await Promise.all([...this.#views].map((view) => view.close(new LockstepError('unavailable', message))));
+    const closing = [...this.#views].map((view) => view.discard(new LockstepError('unavailable', message)));
+    await Promise.all([...closing, this.#resources.clear()]);
   }
 }

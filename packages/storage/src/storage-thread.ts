@@ -44,6 +44,10 @@ export class StorageThread<Api extends Methods<Api>> {
     return reply.result;
   }
 
+  get isRunning(): boolean {
+    return this.#stopReason === undefined;
+  }
+
   throwIfStopped(): void {
     if (this.#stopReason !== undefined) throw new LockstepError('internal', this.#stopReason);
   }

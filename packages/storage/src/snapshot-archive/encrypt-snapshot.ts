@@ -57,7 +57,8 @@ async function* encodeBody(options: SnapshotEncryptionOptions): AsyncGenerator<U
     const sealed = seal(buildChunkAssociatedData(headHash, number++, false), chunk.data);
     const length = Buffer.alloc(4);
     length.writeUInt32BE(sealed.length);
-    yield Buffer.concat([length, sealed]);
+    yield length;
+    yield sealed;
     end = chunk.end;
   }
   yield Buffer.alloc(4);

@@ -1,0 +1,65 @@
+import type { KeyObject } from 'node:crypto';
+import type { DigestKeys } from './digest-verifier.ts';
+import type { StateViewCalls } from './state-view-main.ts';
+import { StorageThread } from './storage-thread.ts';
+
+/** How long a thread waits for the next view. It covers the interval of the recent snapshots of `lockstep up`. */
+export const spareViewThreadMs = 60_000;
+
+export type ViewThread = StorageThread<StateViewCalls>;
+
+/**
+ * What one view leaves to the next: its thread, whose start takes longer than a small snapshot, and the runs that it has
+ * verified (see verified-runs.ts).
+ */
+export class ViewResources {
+  #spare: { readonly thread: ViewThread; readonly timer: NodeJS.Timeout } | undefined;
+  #verified: { readonly hashKey: KeyObject; readonly versions: string; readonly runs: Uint8Array } | undefined;
+  #stopping: Promise<unknown> = Promise.resolve();
+
+  takeThread(): ViewThread {
+    const spare = this.#takeSpare();
+    if (spare?.isRunning === true) return spare;
+    return new StorageThread<StateViewCalls>(new URL('./state-view-main.ts', import.meta.url));
+  }
+
+  /** Keeps a thread that has closed its view, instead of any other. */
+  keepThread(thread: ViewThread): void {
+    this.#stopSpare();
+    this.#spare = { thread, timer: setTimeout(() => this.#stopSpare(), spareViewThreadMs).unref() };
+  }
+
+  /** Returns the runs that were verified with `keys`, if any. */
+  getRuns(keys: DigestKeys): Uint8Array | undefined {
+    const verified = this.#verified;
+    return verified?.hashKey === keys.hashKey && verified.versions === listVersions(keys) ? verified.runs : undefined;
+  }
+
+  keepRuns(keys: DigestKeys, runs: Uint8Array): void {
+    this.#verified = { hashKey: keys.hashKey, versions: listVersions(keys), runs };
+  }
+
+  /** Forgets the runs, and ends the thread, whose garbage may hold keys and values. Never rejects. */
+  async clear(): Promise<void> {
+    this.#verified = undefined;
+    this.#stopSpare();
+    await this.#stopping;
+  }
+
+  #stopSpare(): void {
+    const thread = this.#takeSpare();
+    if (thread !== undefined)
+      this.#stopping = Promise.allSettled([this.#stopping, thread.stop()]).then(() => undefined);
+  }
+
+  #takeSpare(): ViewThread | undefined {
+    const spare = this.#spare;
+    this.#spare = undefined;
+    clearTimeout(spare?.timer);
+    return spare?.thread;
+  }
+}
+
+function listVersions({ values }: DigestKeys): string {
+  return [...values.byVersion.keys()].join();
+}
