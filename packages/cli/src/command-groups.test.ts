@@ -15,13 +15,14 @@ const terminal: Terminal = {
   homeDirectory: '/nonexistent',
 };
 
-it.each(commandGroups)('declares the names of the commands that it loads: $names', async ({ names, load }) => {
+it.each(commandGroups)('declares the commands that it loads: $summaries', async ({ summaries, load }) => {
   const connect = createSessionFactory(terminal, ignore);
   const commands = [await load({ terminal, connect, connectToCluster: connect, exitWith: ignore })].flat();
-  expect(commands.flatMap((cmd) => [cmd.name(), ...cmd.aliases()])).toEqual(names);
+  const loaded = commands.flatMap((cmd) => [cmd.name(), ...cmd.aliases()].map((name) => [name, cmd.summary()]));
+  expect(loaded).toEqual(Object.entries(summaries));
 });
 
-const allNames = commandGroups.flatMap(({ names }) => names);
+const allNames = commandGroups.flatMap(({ summaries }) => Object.keys(summaries));
 
 it.each([
   ['kv get status', ['kv']],

@@ -2,7 +2,6 @@
 import { homedir } from 'node:os';
 import { isatty } from 'node:tty';
 import { stdin } from 'node:process';
-import { createInterface } from 'node:readline/promises';
 import { openUrl } from '@lockstep/platform/open-url';
 import { promptHidden } from './program/prompt-hidden.ts';
 import { run } from './program/program.ts';
@@ -37,6 +36,7 @@ function findHomeDirectory(): string {
 /** Reads one line from the terminal. Returns an empty string at the end of input. */
 async function prompt(question: string): Promise<string> {
   process.stderr.write(question);
+  const { createInterface } = await import('node:readline/promises');
   const lines = createInterface({ input: stdin });
   const first = await lines[Symbol.asyncIterator]().next();
   lines.close();

@@ -9,7 +9,7 @@ import { decodeFieldValue, readFieldFile, readFileOrStdin } from './text-input.t
 
 export interface KeyValueOptions {
   /** Parses the text of a bare `@FILE` or `-`. The default reads a JSON object. */
-  readonly parseFile?: (text: string, source: string) => JsonObject;
+  readonly parseFile?: (text: string, source: string) => JsonObject | Promise<JsonObject>;
   /** Keeps the line ends of `key=@file` in a credential too. */
   readonly keepsLineEnds?: boolean;
 }
@@ -32,7 +32,7 @@ export async function parseKeyValues(
   for (const arg of args) {
     if (arg === '-' || arg.startsWith('@')) {
       const text = await readFileOrStdin(arg === '-' ? '-' : arg.slice(1), terminal.readStdin);
-      const fields = parseFile(text, arg === '-' ? 'stdin' : arg.slice(1));
+      const fields = await parseFile(text, arg === '-' ? 'stdin' : arg.slice(1));
       for (const [key, value] of Object.entries(fields)) values.set(key, value);
       continue;
     }

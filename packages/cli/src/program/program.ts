@@ -85,9 +85,19 @@ function hideDenialId(message: string, args: readonly string[]): string {
 async function printCandidates(args: readonly string[], terminal: Terminal): Promise<number> {
   const words = normalizeLongOptions(args.slice(0, -1));
   const { formatCandidates } = await import('./completion/candidates.ts');
-  const program = await buildProgram(words, terminal, () => undefined);
+  const bare = addGlobalOptions(new Command('lockstep'));
+  const hasCommand = findCommandName(bare, words) !== undefined;
+  const program = hasCommand ? await buildProgram(words, terminal, () => undefined) : addCommandNames(bare);
   terminal.print(await formatCandidates(program, { words, current: args.at(-1) ?? '' }, terminal));
   return 0;
+}
+
+/** Adds the top-level commands with only their names and summaries, which needs none of their code. */
+function addCommandNames(program: Command): Command {
+  for (const section of Object.keys(helpHeadings))
+    for (const { summaries } of commandGroups.filter((group) => group.section === section))
+      for (const [name, summary] of Object.entries(summaries)) program.command(name).summary(summary);
+  return program;
 }
 
 /** Converts Vault's single-dash long options to the double-dash form. Arguments after `--` are not options. */
@@ -114,7 +124,7 @@ export async function buildProgram(
       if (printsYaml(cmd, terminal)) print = (await import('./yaml-output.ts')).createYamlPrinter(output.print);
     });
   const name = findCommandName(program, args);
-  const named = commandGroups.filter(({ names }) => names.some((candidate) => candidate === name));
+  const named = commandGroups.filter(({ summaries }) => name !== undefined && Object.hasOwn(summaries, name));
   const context = { terminal, connect, connectToCluster: connectToRootNamespace(connect), exitWith };
   // The help text and the suggestions for an unknown command need every command.
   const groups = named.length > 0 ? named : commandGroups;

@@ -8,7 +8,7 @@ import { formatJson } from '../../program/output.ts';
 import { type Change, listImpactConfirmations, formatImpact, type Impact, readImpact } from './impact.ts';
 import { tableRowsDefault } from './read-report.ts';
 import { resolveLimit } from './report-command.ts';
-import { looksLikeCredential } from '../../config/cluster-file/sensitive.ts';
+import { looksLikeCredential } from '../../program/credential-guess.ts';
 
 export interface ImpactOptions {
   readonly yes?: boolean;

@@ -1,21 +1,8 @@
-// Reads the fields of a secret from a JSON or YAML document.
+// Finds the fields of a secret in a parsed JSON or YAML document.
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjectField, isJsonObject } from '@lockstep/contract/json';
-import { parseStrictYaml, requireWordsAsWritten } from '../../config/cluster-file/strict-yaml.ts';
+import { getObjectField } from '@lockstep/contract/json';
 import { createLocalError } from '../../program/failure.ts';
 import type { Terminal } from '../../program/terminal.ts';
-
-/** Maximum tokens of a secret in YAML. The largest secret that a node accepts has about half as many. */
-const secretYamlTokensMax = 200_000;
-
-/** @throws {CliError} If the text is not a mapping with a field, or has a value that YAML would change. */
-export function parseYamlSecret(text: string, file: string): JsonObject {
-  const yaml = parseStrictYaml(file, text, secretYamlTokensMax);
-  requireWordsAsWritten(yaml, yaml.document.contents);
-  const fields: unknown = yaml.document.toJS();
-  if (!isJsonObject(fields)) throw createLocalError(`${file} must hold a YAML mapping, with lines such as NAME: value`);
-  return fields;
-}
 
 /**
  * Returns the secret in the saved output of `kv get`. Any other response is returned as it is, because scripts store

@@ -18,7 +18,7 @@ import { formatPrintable } from '../../program/output.ts';
 import type { GlobalOptions } from '../../connection/settings.ts';
 import { formatSuggestedCommand } from '../../program/suggested-command.ts';
 import type { Terminal } from '../../program/terminal.ts';
-import { extractSecret, parseYamlSecret } from './kv-document.ts';
+import { extractSecret } from './kv-document.ts';
 import type { KvLocation } from './kv-path.ts';
 
 export interface LiteralOption {
@@ -44,9 +44,9 @@ export async function readSecretFields(
   { literal = [] }: LiteralOption,
 ): Promise<SecretInput> {
   const files: EnvFile[] = [];
-  const parseFile = (text: string, source: string): JsonObject => {
+  const parseFile = async (text: string, source: string): Promise<JsonObject> => {
     const isYaml = /\.ya?ml$/i.test(source) && !/^\s*\{/.test(text);
-    if (isYaml) return extractSecret(terminal, parseYamlSecret(text, source), source);
+    if (isYaml) return extractSecret(terminal, (await import('./kv-yaml.ts')).parseYamlSecret(text, source), source);
     const isJson = /\.json$/i.test(source) || /^\s*[[{"]/.test(text);
     if (isJson) return extractSecret(terminal, parseJsonObject(text, source), source);
     requireSizeWithin(text, envFileLengthMax, source);

@@ -6,7 +6,7 @@ import { parseEnvFile } from '@lockstep/service/env-file/parse';
 import { oddJsonMap, oddText } from '@lockstep/test/support/odd-data.fixture';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { parseYamlSecret } from './kv-document.ts';
+import { parseYamlSecret } from './kv-yaml.ts';
 import { parseJsonObject } from '../../program/key-values.ts';
 import { formatJson } from '../../program/output.ts';
 import { createYamlPrinter } from '../../program/yaml-output.ts';

@@ -34,7 +34,8 @@ import {
 } from './list-resources.ts';
 import { builtInOidcResources } from './prune/undeclared.ts';
 import { parseClusterFiles } from './read-file.ts';
-import { isPlainPluginField, looksLikeCredential } from './sensitive.ts';
+import { looksLikeCredential } from '../../program/credential-guess.ts';
+import { isPlainPluginField } from './sensitive.ts';
 import { createDerivationFinder, type DerivationFinder } from '../../workloads/service/derivation.ts';
 import { exportServices, listUnderivedNames } from './services/export-services.ts';
 import { getNestedObject, isDeclaredSecret, type WritablePath, listWritablePaths } from './writable-paths.ts';

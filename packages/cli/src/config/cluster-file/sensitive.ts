@@ -3,6 +3,7 @@ import { getObjectField, getStringArrayField } from '@lockstep/contract/json';
 import { tokenSettingFields } from '@lockstep/contract/token-settings';
 import type { ApiClient } from '../../connection/api.ts';
 import { readEngineTypes } from '../../api/mounts/engine-types.ts';
+import { looksLikeCredential } from '../../program/credential-guess.ts';
 import { formatValue } from '../../program/output.ts';
 import { declaresPluginMount, listPluginMountPaths, listRegisteredPlugins } from './kinds/plugins.ts';
 import { getChildNamespace, getMountPath } from './plan.ts';
@@ -119,17 +120,4 @@ function isSensitiveField({ fields, secretNames }: SecretDeclarations, name: str
   const isNamedSecret =
     typeof value !== 'boolean' && secretNames.some((pattern) => new RegExp(pattern, 'i').test(name));
   return (isNamedSecret && value !== undefined) || looksLikeCredential(name, value);
-}
-
-const sensitiveName =
-  /(?:^|_)(?:password|password_hash|bindpass|secret|secret_id|token|jwt|key|pem_bundle|credentials|headers|data)$/;
-/** Matches private keys, and `user:password@host`, `password=…` or `secret=…` unless the value is a template. */
-const sensitiveText = /:(?!\{\{)[^\s:@/]+@|(?:password|secret)=(?!\{\{)|PRIVATE KEY/i;
-
-/** Guesses from names and text whether free-form data, which has no declarations, holds a credential. */
-export function looksLikeCredential(name: string, value: Json | undefined): boolean {
-  if (typeof value === 'boolean' || value === undefined || value === null) return false;
-  if (sensitiveName.test(name)) return true;
-  if (typeof value !== 'object') return sensitiveText.test(String(value));
-  return Object.entries(value).some(([key, inner]) => looksLikeCredential(key, inner));
 }
