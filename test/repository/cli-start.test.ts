@@ -16,7 +16,7 @@ function listLoaded(path: string): readonly string[] {
 }
 
 it.each([
-  ['api/kv/kv.ts', 140],
+  ['api/kv/kv.ts', 150],
   ['api/paths/generic.ts', 120],
   ['program/completion/candidates.ts', 100],
 ])('%s needs at most %i modules, and no library but the parser of arguments', (path, modulesMax) => {

@@ -126,6 +126,16 @@ export const mutants: readonly MutantRow[] = [
     ['/src/state-db.ts', 'checksLookups: true', 'checksLookups: false'],
   ],
   [
+    'verified-run-ignores-tags',
+    'scrub@three-nodes',
+    'snapshot-misses-damage',
+    [
+      '/src/state-view-reader.ts',
+      'data.subarray(start, end)',
+      'Buffer.concat(run.flatMap(([key, value]) => [Buffer.from(key), value.length > 8 ? value.subarray(0, -1) : value]))',
+    ],
+  ],
+  [
     'acknowledged-before-fsync',
     'kv',
     'lost-write',

@@ -23,6 +23,8 @@ export class Table {
 
   /** A fault: lookups in snapshots miss the keys with this prefix, although scans return them. */
   lostPrefix: string | undefined;
+  /** Whether a fault has changed a stored value. */
+  isDamaged = false;
   #isShared = false;
 
   /** Returns a snapshot. The next write copies the rows. */

@@ -27,7 +27,8 @@ export const workload: Workload = {
       // A task rightly reports a full disk, or a leader that holds writes back for a restore, and runs again later.
       if (/is almost full|not enough disk space/.test(line)) return;
       if (line.includes('write queue is full') && world.rollbacks.some(({ endMs }) => endMs === Infinity)) return;
-      // The workload `scrub` injects this fault.
+      // The workload `scrub` injects these faults.
+      if (line.includes('integrity check') && [...tables.values()].some(({ isDamaged }) => isDamaged)) return;
       if (line.includes('a lookup and a scan') && [...tables.values()].some(({ lostPrefix }) => lostPrefix)) return;
       if (event === 'audit-sink-failed' && fullFiles.size > 0) return;
       if (event === 'node-unhealthy' && fullFiles.size === 0) fail('error/unhealthy-without-cause', line);
