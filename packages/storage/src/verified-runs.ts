@@ -1,6 +1,6 @@
 // Lets a view skip the decryption of records that an earlier view has verified.
 //
-// A *run* is a sequence of consecutive records of a snapshot file. The SHA-256 of its bytes identifies it. The same bytes
+// A *run* is a sequence of consecutive records of a snapshot file. Its SHA-256 identifies it. The same bytes
 // decrypt to the same values under the same keys, so a known run adds the same amount to the state digest. A view still
 // reads and hashes every byte, and compares the whole digest: a changed, moved or missing record fails as before.
 import { hash } from 'node:crypto';
@@ -14,7 +14,7 @@ const runsMax = 65_536;
 const hashBytes = 32;
 const entryBytes = hashBytes + digestBytes;
 
-/** Returns whether a run ends with this key. The choice depends on no other key, so a write changes only its own run. */
+/** Returns whether a run ends with this key. No other key matters, so a write changes only its own run. */
 export function endsRun(fullKey: string): boolean {
   return crc32(fullKey) % recordsPerRun === 0;
 }

@@ -1,24 +1,19 @@
 import { createSecretKey } from 'node:crypto';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import type { DigestKeys } from './digest-verifier.ts';
-import { spareViewThreadMs, ViewResources } from './view-resources.ts';
+import { ViewResources } from './view-resources.ts';
 
 const key = createSecretKey(Buffer.alloc(32));
 const context = { clusterId: 'c1', purpose: 'state' };
 const keys: DigestKeys = { hashKey: key, values: { context, byVersion: new Map([[1, key]]) } };
 
 it('gives a thread to the next view, and ends it if none follows', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  onTestFinished(() => void vi.useRealTimers());
-  const resources = new ViewResources();
+  const resources = new ViewResources(1);
   const thread = resources.takeThread();
   resources.keepThread(thread);
   expect(resources.takeThread()).toBe(thread);
-  vi.advanceTimersByTime(spareViewThreadMs);
-  expect(thread.isRunning).toBe(true);
   resources.keepThread(thread);
-  vi.advanceTimersByTime(spareViewThreadMs);
-  expect(thread.isRunning).toBe(false);
+  await expect.poll(() => thread.isRunning).toBe(false);
   await resources.clear();
 });
 

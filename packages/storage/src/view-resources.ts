@@ -4,18 +4,23 @@ import type { StateViewCalls } from './state-view-main.ts';
 import { StorageThread } from './storage-thread.ts';
 
 /** How long a thread waits for the next view. It covers the interval of the recent snapshots of `lockstep up`. */
-export const spareViewThreadMs = 60_000;
+const spareViewThreadMs = 60_000;
 
 export type ViewThread = StorageThread<StateViewCalls>;
 
 /**
- * What one view leaves to the next: its thread, whose start takes longer than a small snapshot, and the runs that it has
- * verified (see verified-runs.ts).
+ * What one view leaves to the next: its thread, whose start takes longer than a small snapshot, and the runs that it
+ * has verified (see verified-runs.ts).
  */
 export class ViewResources {
   #spare: { readonly thread: ViewThread; readonly timer: NodeJS.Timeout } | undefined;
   #verified: { readonly hashKey: KeyObject; readonly versions: string; readonly runs: Uint8Array } | undefined;
   #stopping: Promise<unknown> = Promise.resolve();
+  readonly #spareMs: number;
+
+  constructor(spareMs: number = spareViewThreadMs) {
+    this.#spareMs = spareMs;
+  }
 
   takeThread(): ViewThread {
     const spare = this.#takeSpare();
@@ -26,7 +31,7 @@ export class ViewResources {
   /** Keeps a thread that has closed its view, instead of any other. */
   keepThread(thread: ViewThread): void {
     this.#stopSpare();
-    this.#spare = { thread, timer: setTimeout(() => this.#stopSpare(), spareViewThreadMs).unref() };
+    this.#spare = { thread, timer: setTimeout(() => this.#stopSpare(), this.#spareMs).unref() };
   }
 
   /** Returns the runs that were verified with `keys`, if any. */

@@ -5,7 +5,7 @@ import type { Clock } from '../clocks/timings.ts';
  * then reads pending messages before running the next Raft tick.
  */
 const processPauseThresholdTicks = 4;
-/** Longest time between the ticks of an idle node, in tick periods. Waking up is most of the CPU time of such a node. */
+/** Longest time between the ticks of an idle node, in tick periods. Wake-ups are most of such a node's CPU time. */
 const idleTickPeriods = 20;
 
 export interface RaftDriverLoopOptions {
