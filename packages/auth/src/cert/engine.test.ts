@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import type { Call, LoginGrant } from '@lockstep/contract/engine';
 import type { RequestNetworkOrigin } from '@lockstep/contract/network-origin';
 import { LockstepError, type ErrorCode } from '@lockstep/contract/errors';
@@ -61,9 +61,30 @@ describe('the alias of a certificate', () => {
     const { logInAs } = await createMount();
     expect((await logInAs(await root.issue({ commonName, extensions: [names] }))).alias?.name).toMatch(name);
   });
+
+  it('is the fingerprint as OpenSSL formats it, if the certificate has no name', async () => {
+    const { logInAs } = await createMount();
+    const nameless = await root.issue({ commonName: undefined, organization: 'Shop' });
+    expect((await logInAs(nameless)).alias?.name).toBe(new X509Certificate(nameless.der).fingerprint256);
+  });
 });
 
 describe('a role', () => {
+  it.each([
+    ['allowed_dns_sans', 'Web.example.com'],
+    ['allowed_email_sans', 'Ann@example.com'],
+    ['allowed_uri_sans', 'spiffe://example.com/Web'],
+  ])('with %s admits only the alternative name of that form', async (field, own) => {
+    const names = { dns: ['Web.example.com'], emails: ['Ann@example.com'], uris: ['spiffe://example.com/Web'] };
+    const extension = buildSubjectAltName({ ...names, ips: [], others: [] }, { isSubjectEmpty: false });
+    const certificate = await root.issue({ commonName: 'web', extensions: [extension] });
+    for (const name of Object.values(names).flat()) {
+      const login = (await createMount({ [field]: name })).logInAs(certificate);
+      if (name === own) await login;
+      else await expect(login).rejects.toMatchObject(invalidCertificate);
+    }
+  });
+
   it('with allowed_organizations admits only those organizations', async () => {
     const { harness, logInAs } = await createMount({ allowed_organizations: 'Shop *' });
     const defaults = { ocsp_max_retries: 4, ocsp_this_update_max_age: 0 };
