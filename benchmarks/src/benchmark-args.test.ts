@@ -31,6 +31,12 @@ test('explains how to install OpenBao if it is missing', async () => {
   await expect(run()).rejects.toThrow('cannot run `/nowhere/bao`; install it with .ci/install-tools');
 });
 
+test('rejects a selection of operations that matches no row', async () => {
+  const args = new BenchmarkArgs({ name: 'operations', only: 'kv2,kv3' });
+  const run = async (): Promise<object | undefined> => await benchmarks['operations']?.run(args, ignore, ignore);
+  await expect(run()).rejects.toThrow("no row's name starts with kv3");
+});
+
 test('accepts a count at its maximum and rejects a larger one', () => {
   expect(new BenchmarkArgs({ nodes: '9' }).count('nodes', 3, 9)).toBe(9);
   expect(new BenchmarkArgs({}).count('nodes', 3, 9)).toBe(3);
