@@ -293,5 +293,6 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
   { path: /^test\/console\/screenshots\.ts$/, because: 'scripts/generate.ts starts it' },
   { path: /^test\/install\/setup-release\.ts$/, because: 'vitest.config.ts names it' },
   { path: /^scripts\/grpc\.ts$/, because: 'scripts/grpc starts it' },
+  { path: /^benchmarks\/src\/operations\/bare-server\.ts$/, because: 'start-servers.ts starts it' },
   { path: /^scripts\/bundle\/update\.mjs$/, because: 'launch.cjs starts it' },
 ];

@@ -4,7 +4,7 @@ const message = Buffer.alloc(256);
 
 /**
  * The work of the bare server, by name. Each function prepares its keys, and returns the function that answers a
- * request. That does the cryptography that the operation needs, and nothing else: it has no token, audit log or storage.
+ * request. That does the cryptography that the operation needs, without a token, an audit log or storage.
  */
 export const bareWork = {
   health: () => () => ({ initialized: true, sealed: false, server_time_utc: Math.floor(Date.now() / 1_000) }),

@@ -2,7 +2,8 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { offlineEnvironment } from '@lockstep/test/support/reference-server';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import type { Operation, SetUp } from './operation.ts';
+import type { SetUp } from './measured-server.ts';
+import type { Operation } from './operation.ts';
 
 interface Command {
   readonly args: readonly string[];

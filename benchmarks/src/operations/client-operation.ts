@@ -3,7 +3,8 @@ import { openHttpClient } from '@lockstep/client/http-client';
 import { ClientSender } from '../vault/client-sender.ts';
 import { FailureCounts } from '../vault/sender.ts';
 import { defineHttp, type HttpRow, type OperationRequest } from './http-operation.ts';
-import type { Operation, SetUp } from './operation.ts';
+import type { SetUp } from './measured-server.ts';
+import type { Operation } from './operation.ts';
 
 export interface ClientRow extends Pick<HttpRow<unknown>, 'name' | 'count' | 'expect'> {
   readonly setUp: SetUp<unknown>;

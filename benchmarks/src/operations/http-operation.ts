@@ -2,8 +2,8 @@ import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { HttpConnection } from '@lockstep/test/support/targets/http-connection';
 import type { VaultRequest } from '@lockstep/test/support/targets/target';
 import { formatHttpRequest } from '../vault/sender.ts';
-import type { MeasuredServer } from './measured-server.ts';
-import type { Operation, OperationClient, SetUp } from './operation.ts';
+import type { MeasuredServer, SetUp } from './measured-server.ts';
+import type { Operation, OperationClient } from './operation.ts';
 
 export interface OperationRequest extends Omit<VaultRequest, 'token'> {
   /** Defaults to the measured token. */

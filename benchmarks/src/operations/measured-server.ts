@@ -4,7 +4,6 @@ import { isObject } from '@lockstep/contract/fields';
 import type { DevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import type { BenchmarkTarget, VaultRequest } from '@lockstep/test/support/targets/target';
-import type { SetUp } from './operation.ts';
 
 export interface ServerProcess {
   readonly name: 'Lockstep' | 'OpenBao';
@@ -17,6 +16,9 @@ export interface ServerProcess {
   /** The command line of the server's own CLI. */
   readonly cli: readonly string[];
 }
+
+/** Creates what an operation needs on a server. Rows that name the same function share one call. */
+export type SetUp<T> = (server: MeasuredServer, total: number) => Promise<T>;
 
 type Fields = { readonly [name: string]: unknown };
 

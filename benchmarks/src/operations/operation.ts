@@ -16,6 +16,3 @@ export interface OperationClient extends Disposable {
   /** Performs the `n`th operation, counted from 0. Rejects unless the response is the expected one. */
   readonly run: (n: number) => Promise<void>;
 }
-
-/** Creates what an operation needs on a server. Rows that name the same function share one call. */
-export type SetUp<T> = (server: MeasuredServer, total: number) => Promise<T>;

@@ -45,7 +45,7 @@ export interface BareServer extends Disposable {
 /** Starts the control, with the certificate of the Lockstep node in `folder`. */
 export async function startBareServer(folder: string): Promise<BareServer> {
   const files = ['listener.pem', 'listener.key'].map((name) => join(folder, name));
-  const child = fork(join(import.meta.dirname, 'bare-server.ts'), files, { execArgv: [] });
+  const child = fork(new URL('./bare-server.ts', import.meta.url), files, { execArgv: [] });
   const [{ port }] = await once(child, 'message', { signal: AbortSignal.timeout(60_000) });
   return { pid: child.pid ?? 0, address: `https://127.0.0.1:${port}`, [Symbol.dispose]: () => void child.kill() };
 }

@@ -3,8 +3,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { defineHttp, get, list, type OperationRequest, post } from '../http-operation.ts';
-import { getText, type MeasuredServer } from '../measured-server.ts';
-import type { Operation, SetUp } from '../operation.ts';
+import { getText, type MeasuredServer, type SetUp } from '../measured-server.ts';
+import type { Operation } from '../operation.ts';
 
 const p256 = { key_type: 'ec', key_bits: 256 };
 const p384 = { key_type: 'ec', key_bits: 384 };
