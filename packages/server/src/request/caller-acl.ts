@@ -30,6 +30,8 @@ interface CompiledAcl {
   size: number;
   /** True if the ACL was not used since the last call of `evictIdle`. */
   isIdle: boolean;
+  /** The cache's count of moves when this entry last became the newest. */
+  movedAt: number;
 }
 
 /** A caller's entity, with its groups in the namespace whose policies are evaluated. */
@@ -58,10 +60,10 @@ interface TemplateExpandedAcl {
 /** Compiles policy sets into ACLs and caches each until one of its policies changes. */
 export class AclCache {
   readonly services: ServiceGrantCache;
-  /** Ordered from the least to the most recently used. */
+  /** Ordered approximately from the least to the most recently used. */
   readonly #compiled = new Map<string, CompiledAcl>();
   readonly #byAcl = new WeakMap<Acl, CompiledAcl>();
-  #newest: CompiledAcl | undefined;
+  #moveCount = 0;
   #size = 0;
 
   constructor(reviewGrant: GrantReview) {
@@ -107,12 +109,19 @@ export class AclCache {
       cached?.sources.length === sources.length &&
       cached.sources.every((source, index) => source === sources[index])
     ) {
-      if (cached !== this.#newest) this.#markUsed(key, cached);
+      this.#markUsed(key, cached);
       return cached.acl;
     }
     if (cached !== undefined) this.#evict(key, cached);
-    const entry: CompiledAcl = { sources, acl: buildAcl(sources), expanded: new Map(), size: 0, isIdle: false };
-    this.#markUsed(key, entry);
+    const entry: CompiledAcl = {
+      sources,
+      acl: buildAcl(sources),
+      expanded: new Map(),
+      size: 0,
+      isIdle: false,
+      movedAt: 0,
+    };
+    this.#moveToEnd(key, entry);
     this.#byAcl.set(entry.acl, entry);
     this.#grow(entry, entry.acl.size + key.length);
     return entry.acl;
@@ -120,7 +129,6 @@ export class AclCache {
 
   /** Evicts the ACLs that were not used since the previous call, such as those of deleted services. */
   evictIdle(): void {
-    this.#newest = undefined;
     for (const [key, entry] of this.#compiled) {
       if (entry.isIdle) this.#evict(key, entry);
       entry.isIdle = true;
@@ -129,9 +137,15 @@ export class AclCache {
 
   #markUsed(key: string, entry: CompiledAcl): void {
     entry.isIdle = false;
+    // An entry in the newest quarter stays in place. V8 keeps a deleted entry in its bucket until the map is rebuilt,
+    // so moving the same few keys again and again takes time in proportion to the size of the map.
+    if (this.#moveCount - entry.movedAt >= this.#compiled.size / 4) this.#moveToEnd(key, entry);
+  }
+
+  #moveToEnd(key: string, entry: CompiledAcl): void {
     this.#compiled.delete(key);
     this.#compiled.set(key, entry);
-    this.#newest = entry;
+    entry.movedAt = ++this.#moveCount;
   }
 
   /** Adds to an entry's size, then evicts the least recently used entries until the cache is within its limits. */
