@@ -39,6 +39,13 @@ test.each(['shared', 'plain'])(
   },
 );
 
+test.each([403, 405])('writes a version 1 secret to a server that refuses a patch with %d', async (status) => {
+  await using proxy = await cluster.startProxy(({ method }) => (method === 'PATCH' ? status : undefined));
+  const file = { secrets: { [`plain/refused-${status}`]: { a: '1' } } };
+  expect(await cluster.lockstep(`apply --yes --address ${proxy.address}`, file)).toMatchObject({ code: 0 });
+  expect(await root.read(`plain/refused-${status}`, 'data')).toEqual({ a: '1' });
+});
+
 test('a conditional write of version 1 needs what a write needs, and obeys its constraints', async () => {
   const rule = { capabilities: ['create', 'read', 'update'], denied_parameters: { admin: [] } };
   const path = {

@@ -85,8 +85,9 @@ async function writeUnversioned(
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
       if (error.code === 'failed-precondition' && attempt < writeAttemptsMax) continue;
-      // Vault, to which a mount may be forwarded, has no conditional write.
-      if (error.status !== 405) throw error;
+      // Vault, to which a mount may be forwarded, has no conditional write, nor has a node that awaits its upgrade.
+      // They deny the request unless the token has the capability `patch`.
+      if (error.status !== 405 && error.status !== 403) throw error;
     }
     return (await api.call('write', path, data)).warnings;
   }
