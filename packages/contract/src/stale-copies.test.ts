@@ -33,6 +33,27 @@ it.each([
   [{ P: 'postgres', PASSWORD: 'postgres', URL: 'db://postgres:postgres@db' }],
 ])('finds none in %j', (before) => expect(find(before, { P: 'new' })).toEqual([]));
 
+it.each([
+  ['DB_NAME', 'app', 'postgres://app:app@db/app'],
+  ['POSTGRES_USER', 'postgres', 'postgres://postgres:postgres@db'],
+  ['POSTGRES_DB', 'postgres', 'postgres://postgres:postgres@db'],
+  ['DEBUG', 'true', '-Dldap.usePassword=true'],
+  ['ADMIN', 'admin', 'mailto:admin@example.com'],
+])('does not take %s=%s for the password of %s', (name, value, OTHER) => {
+  expect(find({ [name]: value, OTHER }, { [name]: 'new' })).toEqual([]);
+});
+
+it('finds none in a field that has the new value, which contains the old one', () => {
+  const BASE = 'https://example.com';
+  const before = { BASE, NEW: `${BASE}/v2/login`, OLD: `${BASE}/login` };
+  expect(find(before, { BASE: `${BASE}/v2` })).toMatchObject([{ field: 'OLD' }]);
+});
+
+it('does not make a URL follow one password while another keeps the same value', () => {
+  const before = { DB_PASSWORD: 'pw', REDIS_PASSWORD: 'pw', REDIS_URL: 'redis://:pw@cache' };
+  expect(find(before, { DB_PASSWORD: 'new' })).toMatchObject([{ field: 'REDIS_URL', template: undefined }]);
+});
+
 it('finds a value that ends within the start of another', () => {
   const before = { A: `x${long}y`, B: long, COPY: `x${long}z` };
   expect(find(before, { A: '1', B: '2' })).toMatchObject([{ template: 'x${B}z' }]);

@@ -54,7 +54,7 @@ export function findStaleCopies(before: Fields, after: ReferringSecret<unknown>)
     ];
     const copies = spans.flatMap((span) => {
       const source = sourcesByValue.get(span.value);
-      return source === undefined ? [] : { ...span, ...source };
+      return source === undefined || isWithinNewValue(text, span, source) ? [] : { ...span, ...source };
     });
     return copies.length === 0 ? [] : describeCopy(field, text, copies);
   });
@@ -91,8 +91,20 @@ export function containsPassword(value: unknown): boolean {
 
 interface Source {
   readonly name: string;
-  /** True if fields with the same old value get different new ones. */
+  /** True if fields with the same old value end with different ones. */
   readonly isAmbiguous: boolean;
+  /** The text before and after the old value, if the new value contains it. */
+  readonly extension: { readonly prefix: string; readonly suffix: string } | undefined;
+}
+
+/** Reports whether a field has the new value already, as `https://example.com/v2/login` may have. */
+function isWithinNewValue(text: string, { start, end }: Span, { extension }: Source): boolean {
+  return extension !== undefined && text.endsWith(extension.prefix, start) && text.startsWith(extension.suffix, end);
+}
+
+function findExtension(oldValue: string, newValue: string): Source['extension'] {
+  const at = newValue.length <= embeddedValueLengthMax ? newValue.indexOf(oldValue) : -1;
+  return at === -1 ? undefined : { prefix: newValue.slice(0, at), suffix: newValue.slice(at + oldValue.length) };
 }
 
 /** Returns the changed fields by their old values. */
@@ -103,17 +115,39 @@ function indexChangedFields(before: Fields, after: Fields): ReadonlyMap<string, 
   });
   const sources = new Map<string, Source>();
   for (const [text, fields] of Map.groupBy(named, (one) => one.text)) {
-    // A user and her password can be equal, as with `postgres`. A copy in a password's place is then the password's.
-    const passwords = text.length < longValueLengthMin ? fields.filter(({ name }) => /pass|pwd/i.test(name)) : [];
-    const changed = (passwords.length > 0 ? passwords : fields).filter(
-      ({ name }) => Object.hasOwn(after, name) && toText(after[name]) !== text,
+    const isShort = text.length < longValueLengthMin;
+    const names = fields.map(({ name }) => name);
+    const remaining = (isShort ? selectPossiblePasswords(names, text) : names).filter((name) =>
+      Object.hasOwn(after, name),
     );
+    const changed = remaining.filter((name) => toText(after[name]) !== text);
     const [first] = changed;
     if (first === undefined) continue;
-    const isAmbiguous = changed.some(({ name }) => after[name] !== after[first.name]);
-    sources.set(text, { name: first.name, isAmbiguous });
+    // An unchanged field with a long value is itself a copy. One with a short value may be the source instead.
+    const isAmbiguous = (isShort ? remaining : changed).some((name) => after[name] !== after[first]);
+    sources.set(text, {
+      name: first,
+      isAmbiguous,
+      extension: isShort ? undefined : findExtension(text, toText(after[first])),
+    });
   }
   return sources;
+}
+
+/**
+ * Of the fields that have a short value, returns those that a password could be a copy of. A password can equal a
+ * user's or a database's name, as with `postgres`, and a setting such as `usePassword=true` has no password.
+ */
+function selectPossiblePasswords(names: readonly string[], value: string): readonly string[] {
+  if (/^(?:true|false)$/i.test(value)) return [];
+  const possible = names.filter(
+    (name) => !/(?:user|name|host|port|(?<![a-z])db|database|schema)$/i.test(name) || isPassword(name),
+  );
+  return possible.some(isPassword) ? possible.filter(isPassword) : possible;
+}
+
+function isPassword(name: string): boolean {
+  return /pass|pwd/i.test(name);
 }
 
 function toText(value: unknown): string {
@@ -127,7 +161,7 @@ function listPasswords(text: string): readonly Span[] {
     spans.push({ start, end: start + written.length, value });
     if (value.includes('%')) spans.push({ start, end: start + written.length, value: decodePercents(value) });
   };
-  for (const match of text.matchAll(/(?:\/\/|^)[^\s:/]*:(?!\/\/)/g)) {
+  for (const match of text.matchAll(/(?:\/\/|^(?!mailto:))[^\s:/]*:(?!\/\/)/g)) {
     const start = match.index + match[0].length;
     const parts = text.slice(start, start + passwordLengthMax + 1).split('@', passwordEndsMax + 1);
     for (let count = 1; count < parts.length; count++) add(start, parts.slice(0, count).join('@'));
