@@ -18,6 +18,12 @@ import { describeStaleCopies, findStaleCopies } from '@lockstep/contract/stale-c
 import { hasDataCapability } from './data-capability.ts';
 import { isDeletedOrDestroyed, readMetadata, readReferences } from './records.ts';
 
+/**
+ * Maximum length of a secret's values in which the server searches for stale copies. The search blocks the leader's
+ * event loop, for seconds if a secret of the largest size consists of URLs.
+ */
+const searchedLengthMax = 32_768;
+
 /** Maximum JSON size of one version's references. They fit in one transaction together with its data. */
 const referencesBytesMax = 256 * 1024;
 /** Maximum number of fields that refer to others. A patch expands them all without yielding. */
@@ -89,7 +95,12 @@ function warnOfStaleCopies(
   before: ReferringSecret,
   after: ReferringSecret,
 ): readonly string[] {
-  const copies = hasDataCapability(call, path, 'read') ? findStaleCopies(before.fields, after) : [];
+  const length = Object.values(before.fields).reduce<number>(
+    (sum, value) => sum + (typeof value === 'string' ? value.length : 0),
+    0,
+  );
+  if (length > searchedLengthMax || !hasDataCapability(call, path, 'read')) return [];
+  const copies = findStaleCopies(before.fields, after);
   return copies.length === 0 ? [] : [`${describeStaleCopies(copies)}, and did not follow the change`];
 }
 

@@ -31,6 +31,15 @@ test('kv patch keeps a copy on request', async () => {
   expect(await read('kept')).toEqual({ ...data, PASSWORD: 'second' });
 });
 
+test('only the CLI searches a large secret, because the search would block the leader', async () => {
+  await cluster.write('apps/data/large', { data: { ...data, TEXT: '//:%@'.repeat(7_000) } });
+  expect((await cluster.lockstep('kv patch apps/large PASSWORD=second')).code).toBe(1);
+  const headers = { 'Content-Type': 'application/merge-patch+json' };
+  const body = { data: { PASSWORD: 'second' } };
+  const response = await cluster.node.call('PATCH', 'apps/data/large', { headers, body });
+  expect([response.status, response.body['warnings']]).toEqual([200, null]);
+});
+
 test("the patch of Vault's clients succeeds, and warns only a client that may read", async () => {
   const policy = 'path "apps/data/*" { capabilities = ["patch"] }';
   await cluster.write('sys/policies/acl/patcher', { policy });
