@@ -1,6 +1,7 @@
 // Gives the output of `formatEnvFile` to the loaders. Its own format.external.test.ts gives it to the shells.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseEnv } from 'node:util';
 import { formatEnvFile } from '@lockstep/service/env-file/format';
 import { FormatError } from '@lockstep/service/env-file/format-error';
 import type { EnvFileReader } from '@lockstep/service/env-file/readers';
@@ -8,7 +9,7 @@ import { parse } from 'dotenv';
 import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
-import { loadWithCompose, loadWithPython, type Variables } from './loaders.fixture.ts';
+import { loadWithCompose, loadWithPython } from './loaders.fixture.ts';
 
 const folder = createTemporaryFolder('lockstep-env-output-');
 afterAll(() => folder.remove());
@@ -30,10 +31,12 @@ function isWritten(value: string, reader: EnvFileReader | undefined): boolean {
   }
 }
 
-describe.each<[EnvFileReader, (file: string, text: string) => Variables | undefined]>([
+describe.each<[EnvFileReader, (file: string, text: string) => object | undefined]>([
   ['python-dotenv', (file) => loadWithPython([file])[0]],
   ['docker-compose', loadWithCompose],
   ['node-dotenv', (_file, text) => parse(text)],
+  // The parser of `node --env-file`.
+  ['node-dotenv', (_file, text) => parseEnv(text)],
 ])('%s', (loader, load) => {
   it.each([undefined, loader])('gets each value that is written for the reader %s, and no other variable', (reader) => {
     const values = [...known, 'a${X}', ...random].filter((value) => isWritten(value, reader));

@@ -13,16 +13,13 @@ import { type EnvFileReader, envFileReaders } from './readers.ts';
  */
 export function formatEnvAssignment(name: string, value: string, reader: EnvFileReader | undefined): string {
   if (reader === 'shell' || hasCommonForm(value)) return formatAssignment(name, value);
-  if (reader === undefined) {
-    if (isPemWithCrlf(value)) return formatAssignment(name, value);
-    throw new NoCommonFormError(name);
-  }
-  const quoted = loaderQuoting[reader](value);
-  if (quoted === undefined)
-    throw new FormatError(
-      `${reader} cannot read the value of ${name}; deliver it with lockstep run, as JSON, or in a file of its own`,
-    );
-  return `${name}=${quoted}\n`;
+  const quoted = reader === undefined ? undefined : loaderQuoting[reader](value);
+  if (quoted !== undefined) return `${name}=${quoted}\n`;
+  if (isPemWithCrlf(value)) return formatAssignment(name, value);
+  if (reader === undefined) throw new NoCommonFormError(name);
+  throw new FormatError(
+    `${reader} cannot read the value of ${name}; deliver it with lockstep run, as JSON, or in a file of its own`,
+  );
 }
 
 /** The readers of env files disagree on a value. The caller adds how to name the reader. */
@@ -65,11 +62,13 @@ function quoteWithEscapes(value: string): string {
   return `"${value.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\r', '\\r')}"`;
 }
 
-/** Node's dotenv has three kinds of quotes. Its only escapes are `\n` and `\r`, in double quotes. */
+/** Node's dotenv and `--env-file` have three kinds of quotes. Their only escapes are in double quotes. */
 function quoteForNodeDotenv(value: string): string | undefined {
+  // Both drop a carriage return, and only dotenv has an escape for it.
+  if (value.includes('\r')) return undefined;
   // A final backslash would hide the closing quote.
-  if (value.endsWith('\\')) return /^[\s'"`]|[#\r\n\u2028\u2029]/.test(value) ? undefined : value;
-  if (!/['\r]/.test(value)) return `'${value}'`;
-  if (!/"|\\[nr]/.test(value)) return `"${value.replaceAll('\r', '\\r')}"`;
-  return /[`\r]/.test(value) ? undefined : `\`${value}\``;
+  if (value.endsWith('\\')) return /^[\s'"`]|[#\n\u2028\u2029]/.test(value) ? undefined : value;
+  if (!value.includes("'")) return `'${value}'`;
+  if (!/"|\\[nr]/.test(value)) return `"${value}"`;
+  return value.includes('`') ? undefined : `\`${value}\``;
 }
