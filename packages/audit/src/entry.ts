@@ -94,6 +94,8 @@ interface AuditedReply {
   readonly httpStatus?: number | undefined;
   readonly login?: AuditedLogin | undefined;
   readonly deliveries?: readonly AuditedDelivery[];
+  /** See `computePollId`. */
+  readonly pollId?: string | undefined;
 }
 
 /** A step of a login that succeeded. */
@@ -165,7 +167,7 @@ export class AuditEntryFormatter {
   formatResponse(response: AuditedResponse): string {
     if (response.kind === 'refused') return this.#formatRefusal(response);
     const fingerprints = this.#fingerprints;
-    const { auth, leaseId, warnings = [], wrapped, data, login, deliveries } = response;
+    const { auth, leaseId, warnings = [], wrapped, data, login, deliveries, pollId } = response;
     const issued = auth === undefined ? undefined : JSON.stringify(formatIssuedAuth(fingerprints, auth, this.#form));
     let members = this.#mount;
     if (issued !== undefined) members += `"auth":${issued},`;
@@ -182,7 +184,8 @@ export class AuditEntryFormatter {
     const identity = login === undefined ? this.#auth : this.#formatLoginAuth(login, issued);
     // `deliveries` says more than the hashed data of the request, which the request entry has.
     const request = deliveries === undefined ? this.#request : `${this.#requestHead}}`;
-    return `${identity}${request},"response":{${members.slice(0, -1)}}`;
+    const poll = pollId === undefined ? '' : `,"poll_id":"${pollId}"`;
+    return `${identity}${request},"response":{${members.slice(0, -1)}}${poll}`;
   }
 
   #formatResponseData(data: JsonObject, { nonHmac, userData, httpStatus }: AuditedReply): string {
@@ -227,13 +230,7 @@ export class AuditEntryFormatter {
       client_id: client.id,
       client_token: client.token,
       client_token_accessor: client.accessor,
-      namespace: {
-        id: namespace?.id ?? rootNamespace,
-        path: namespace?.path || undefined,
-        // A search by an ancestor's administrator needs these, because a later namespace can have the same path.
-        ancestor_ids:
-          namespace !== undefined && namespace.ancestors.length > 1 ? namespace.ancestors.slice(1) : undefined,
-      },
+      namespace: formatNamespace(namespace),
       path: this.#sanitize(path) + (this.#isList && !path.endsWith('/') ? '/' : ''),
       remote_address: request.remoteAddress,
       remote_port: request.remotePort,
@@ -295,6 +292,15 @@ export class AuditEntryFormatter {
 }
 
 const publicRouteAuth = '"auth":{"policy_results":{"allowed":true},"token_type":"default"},';
+
+export function formatNamespace(namespace: NamespaceView | undefined): JsonObject {
+  return {
+    id: namespace?.id ?? rootNamespace,
+    path: namespace?.path || undefined,
+    // A search by an ancestor's administrator needs these, because a later namespace can have the same path.
+    ancestor_ids: namespace !== undefined && namespace.ancestors.length > 1 ? namespace.ancestors.slice(1) : undefined,
+  };
+}
 
 function formatMount({ mount, namespace }: AuditedRequest): string {
   if (mount === undefined) return '';

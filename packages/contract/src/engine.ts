@@ -148,6 +148,7 @@ export function createRouteFactory<Fact>(): RouteFactory<DefineRoute<Fact>> {
     onRepeat: definition.onRepeat ?? 'replay',
     takesBody: definition.takesBody ?? false,
     allowedWhenDiskFull: definition.allowedWhenDiskFull ?? definition.operation === 'delete',
+    mayBePoll: definition.mayBePoll ?? false,
     isPriority: definition.isPriority ?? false,
     isPathHint: definition.isPathHint ?? false,
     lockExemption: definition.lockExemption,

@@ -34,7 +34,14 @@ export interface Reply {
   readonly etag?: string;
   /** What the audit line has instead of a delivery's `data`, or of `warnings`. The client does not receive it. */
   readonly audited?:
-    | { readonly data: JsonObject; readonly deliveries: readonly AuditedDelivery[] }
+    | {
+        readonly data: JsonObject;
+        readonly deliveries: readonly AuditedDelivery[];
+        /** Set if the reply only confirms what the client holds: all that its lines would say, in a canonical form. */
+        readonly pollContent?: string | undefined;
+        /** Set by the server, from `pollContent`. */
+        readonly pollId?: string;
+      }
     | { readonly warnings: readonly string[] }
     | undefined;
 }

@@ -113,6 +113,11 @@ export interface RouteLoadMembers {
    */
   readonly allowedWhenDiskFull: boolean;
   /**
+   * True if a reply can have `audited.pollContent`. The handler then runs before the request's audit line is written.
+   * See `server/request/audit/repeated-polls.ts`.
+   */
+  readonly mayBePoll: boolean;
+  /**
    * Returns the name of the role that a login request selects, or an empty string. Rate limit quotas with a `role` can
    * be set only on auth methods that have such a route. It runs before the login is verified. `fields` is empty if the
    * request is invalid. After an empty string, a verified login counts for the role that it passed to `noteLogin`.

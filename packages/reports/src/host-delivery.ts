@@ -1,12 +1,19 @@
 // The API of `sys/hosts/self/deliver`, which the server and the agent share. See docs/design/delivery.md.
+import { hash } from 'node:crypto';
 import type { ErrorCode, ErrorSubcode } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
+import type { Revalidation } from './revalidation.ts';
 import type { RolloutAssignment, RolloutRequest } from './rollout-reports.ts';
 import type { HostIdentity, ServiceDelivery } from './service-reports.ts';
 
 export const deliveryPath = 'sys/hosts/self/deliver';
 /** Maximum services in one request. Each costs the checks of a login, and may cost a token. */
 export const servicesPerDeliveryMax = 32;
+
+/** Returns the `trust_bundle` of a request, from the body of the response to a read of `spiffe/trust_bundle/web`. */
+export function digestTrustBundle(json: string | Uint8Array): string {
+  return hash('sha256', json, 'base64url');
+}
 
 /** The request describes a state, so a host may repeat it after any failure. */
 export type DeliveryRequest = {
@@ -16,6 +23,10 @@ export type DeliveryRequest = {
   readonly services: readonly RequestedService[];
   /** True if the host has received a delivery before. A busy node serves such hosts first. */
   readonly running?: boolean;
+  /** The body of a write of `sys/revalidate`. */
+  readonly revalidate?: JsonObject | undefined;
+  /** The result of `digestTrustBundle` for the bundle that the host holds. */
+  readonly trust_bundle?: string | undefined;
 };
 
 export type RequestedService = {
@@ -34,6 +45,10 @@ export type DeliveryResponse = Omit<HostIdentity, 'name' | 'services'> & {
   readonly report_error?: DeliveryError | undefined;
   /** The `after` of a subscription that receives every change that this response may lack. */
   readonly events_after: string;
+  /** The result of `revalidate`. Omitted if that has failed. */
+  readonly holders?: readonly Revalidation[] | undefined;
+  /** True if the request's `trust_bundle` is current. */
+  readonly trust_bundle_confirmed?: boolean | undefined;
   /** In the order of the request. */
   readonly services: readonly ServiceResult[];
 };

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import type { ApiRequest } from '@lockstep/server/request/api-request';
-import type { RequestAuditWriter } from '@lockstep/server/request/audit/request-auditor';
+import type { RequestAuditWriter } from '@lockstep/server/request/audit/request-audit-writer';
 import { handleRequest } from '@lockstep/server/request/handle-request';
 import type { Runtime } from '@lockstep/server/request/runtime/runtime';
 import { afterAll, describe, expect, test } from 'vitest';

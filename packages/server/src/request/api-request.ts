@@ -73,10 +73,10 @@ export interface ApiRequest {
    */
   readonly isProbe?: boolean;
   /**
-   * Whether the request is a part of a delivery, whose own audit lines have its data and its result.
+   * The ID of the delivery of which the request is a part, and whose own audit lines have its data and its result.
    * No listener sets it.
    */
-  readonly isAuditedByParent?: boolean;
+  readonly auditedByRequestId?: string;
   /** See `RequestNetworkOrigin.impliedSvid`. Only a delivery sets it, and no listener. */
   readonly impliedSvid?: UnsignedSvid | undefined;
   /** Gives the request's slot in the load shedder to another request. Call it if little but waiting remains. */

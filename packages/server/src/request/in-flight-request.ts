@@ -4,7 +4,7 @@ import { getRequestDeadline } from '../apply/wait.ts';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import type { AdmittedRequest } from './admitted-request.ts';
 import type { ApiRequest } from './api-request.ts';
-import type { RequestAuditWriter } from './audit/request-auditor.ts';
+import type { RequestAuditWriter } from './audit/request-audit-writer.ts';
 import type { ConflictQueues } from './conflicts/conflict-queues.ts';
 import { ConflictRetrier } from './conflicts/conflict-retrier.ts';
 import { type LeadershipConfirmer, Prerequisites } from './prerequisites.ts';

@@ -73,6 +73,16 @@ export async function readAsServer(
   }
 }
 
+/** Like `readAsServer`, for a route whose response has no envelope. A missing object is an error. */
+export async function readRawAsServer(
+  runtime: EngineRunner,
+  requester: Requester,
+  request: NestedRequest,
+): Promise<Uint8Array | undefined> {
+  const { reply } = await runHandler(runtime, requester, request);
+  return typeof reply === 'function' ? undefined : reply.raw?.body;
+}
+
 /**
  * Runs a request through the whole pipeline, from the client's address. It commits by itself, whatever the outcome of
  * the client's request, and again if that request's handler is repeated. Call it within `Runtime.withoutTracking`.

@@ -34,7 +34,7 @@ export type AuditableRequest = Pick<
   | 'remotePort'
   | 'token'
   | 'headerValues'
-  | 'isAuditedByParent'
+  | 'auditedByRequestId'
   | 'isProbe'
 > & {
   readonly transport: ApiRequest['transport'] | 'autopilot';
@@ -51,7 +51,7 @@ export interface AuditedMount {
 /** The mount and route that a request's path matches. A built-in mount may be omitted. */
 export interface RoutedRequest {
   readonly mount?: AuditedMount | undefined;
-  readonly route?: Pick<EngineRoute, 'fields' | 'userData'> | undefined;
+  readonly route?: Pick<EngineRoute, 'fields' | 'userData' | 'mayBePoll'> | undefined;
 }
 
 /** A caller's token, and the results of the authorization steps that the request has reached. */

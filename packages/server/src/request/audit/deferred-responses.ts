@@ -1,7 +1,7 @@
 import type { Reply } from '@lockstep/contract/engine';
 import type { ReadSet } from '@lockstep/contract/read-set';
 import type { RejectedRequest } from '../api-request.ts';
-import type { RequestAuditWriter } from './request-auditor.ts';
+import type { RequestAuditWriter } from './request-audit-writer.ts';
 
 /**
  * Deferred response lines that one attempt may write to the audit log without yielding first.

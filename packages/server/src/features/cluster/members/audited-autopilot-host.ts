@@ -5,7 +5,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { ReadableState } from '@lockstep/contract/state';
 import { readAutopilotSettings, readDesiredMemberRole } from '@lockstep/engine-system/cluster-state';
 import type { AutopilotSettings } from '@lockstep/engine-system/facts.generated';
-import type { RequestAuditWriter } from '../../../request/audit/request-auditor.ts';
+import type { RequestAuditWriter } from '../../../request/audit/request-audit-writer.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { logTaskFailure, toErrorLogFields, type Logger } from '../../../telemetry/log.ts';

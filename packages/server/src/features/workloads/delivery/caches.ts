@@ -9,7 +9,7 @@
 // - The pipeline authenticates the host's token.
 // - The KV engine finds the latest version of each secret, which can expire without a write.
 // - Each sent value counts toward its quotas.
-// - The audit line and the uses name each read.
+// - The uses, and the audit line or its `poll_id`, cover each read.
 //
 // `test/server-simulator/workloads/kept-results.ts` computes each reused result again, and compares the two.
 import type { Token } from '@lockstep/auth/token/lookup';

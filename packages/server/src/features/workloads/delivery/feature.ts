@@ -6,8 +6,9 @@
 //
 // # Terms
 //
-// - A *part* is a piece of a delivery that replaces one ordinary request: the report, a rollout request, a login or a
-//   read.
+// - A *part* is a piece of a delivery that replaces one ordinary request: the report, a rollout request, a login, a
+//   read, a revalidation or the check of the trust bundle.
+// - A *poll* is a delivery that only confirms what the host holds.
 // - An *implied login* makes the checks of minting a service's SVID and of logging in with it, but signs and stores
 //   nothing (`log-in-service.ts`).
 // - A *tag* names a version that the host has received. The host sends its tags, and the node omits those values.
@@ -26,7 +27,8 @@
 // - A tag grants nothing. The node checks the policy before it confirms the latest version.
 // - The response has only what the replicated state can answer, so a slow external database delays no service.
 // - Each write of a delivery describes a state, and commits by itself. A host can therefore repeat the request.
-// - The audit line names each read, and each sent or confirmed latest version counts as a use by the service.
+// - The audit line names each read, and each sent or confirmed latest version counts as a use by the service. Only a
+//   repeated poll has a short line instead, whose `poll_id` leads to a full one (`request/audit/repeated-polls.ts`).
 // - The work is bounded. A request names at most 32 services, and one service receives at most 4 MiB, in at most 65,536
 //   JSON values. Once the response has 128 reads, 1 MiB of JSON, or 32 KiB of audit entries, further services are
 //   deferred. The handler yields between reads, and stops if the host has disconnected or its timeout has passed.
@@ -37,7 +39,8 @@
 // - Server: `request/overload/delivery-queue.ts` decides which host is served next.
 // - The protocol: docs/design/delivery.md. `packages/reports/src/host-delivery.ts` declares its JSON.
 // - Agent: `packages/agent/src/service/delivery-client.ts`. The CLI has no command for it.
-// - Tests: `delivery.slow.test.ts` and `waiting-hosts.slow.test.ts` in `test/integration/workloads/hosts`.
+// - Tests: `delivery.slow.test.ts`, `poll-audit.test.ts` and `waiting-hosts.slow.test.ts` in
+//   `test/integration/workloads/hosts`.
 // - Guide: docs/delivery/fleet.md.
 import type { Feature } from '../../feature.ts';
 import { createDeliveryRoutes } from './routes.ts';

@@ -22,7 +22,7 @@ export interface DeliveryContext {
   readonly caches: DeliveryCaches;
 }
 
-export type RequestPart = Pick<ApiRequest, 'path' | 'data' | 'token' | 'isAuditedByParent' | 'impliedSvid'>;
+export type RequestPart = Pick<ApiRequest, 'path' | 'data' | 'token' | 'auditedByRequestId' | 'impliedSvid'>;
 
 export type WriteResult =
   { readonly reply: Reply; readonly error?: undefined } | { readonly reply?: undefined; readonly error: DeliveryError };
@@ -46,6 +46,22 @@ export function buildRequest(
     signal,
     ...part,
   };
+}
+
+/** Sends a write with the host's token. The delivery's audit lines have its data and its result. */
+export function sendPart(context: DeliveryContext, path: string, data: RequestPart['data']): Promise<WriteResult> {
+  const { presentedToken: token, from } = context.call;
+  return sendWrite(context, { path, data, token, auditedByRequestId: from?.requestId ?? '' });
+}
+
+/**
+ * Writes the delivery's deferred request line. The pipeline does so before a part of `sendPart` changes anything.
+ * Any other change must follow a call of this function.
+ *
+ * @throws {LockstepError} `unavailable` if no audit device takes the line.
+ */
+export function auditRequest({ runtime, call }: DeliveryContext): Promise<void> {
+  return runtime.audit.polls.flushRequest(call.from?.requestId ?? '');
 }
 
 /** Sends a write through the whole pipeline. It has a transaction of its own, so its failure affects no other part. */

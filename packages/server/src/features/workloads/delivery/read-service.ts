@@ -18,6 +18,7 @@ import { createMountFinder } from '../../../request/routing/mount-finder.ts';
 import { expectWithinQuotas } from '../../../request/quotas/namespace-quotas.ts';
 import { toStoredService } from '../services/read-services.ts';
 import {
+  auditRequest,
   type DeliveryContext,
   formatError,
   getWriteTimeoutMs,
@@ -107,6 +108,7 @@ async function storeEntity(
   { facts, expects, restoredIndex }: MissingEntity,
 ): Promise<ServiceRead | undefined> {
   const { runtime, scope, call } = context;
+  await auditRequest(context);
   if (restoredIndex !== runtime.restoredIndex) return undefined;
   const changes = { facts, expects: [...expects, ...expectWithinQuotas(scope)], decidedMs: call.now };
   return await runtime

@@ -18,6 +18,11 @@ const heldLengthMax = 8_192;
 
 const fields = refuseNulls({
   report: objectField({ description: 'The body of a write of `sys/hosts/self`' }),
+  revalidate: objectField({ description: 'The body of a write of `sys/revalidate`' }),
+  trust_bundle: textField({
+    description: 'SHA-256 of the JSON of `spiffe/trust_bundle/web` that the host holds, in base64url',
+    max: 64,
+  }),
   // `DeliveryQueue` reads this field.
   running: booleanField({
     description: 'Whether the host has received a delivery before. A busy node serves such hosts first',
@@ -54,6 +59,7 @@ export function createDeliveryRoutes(runtime: Runtime): Engine {
     // Each part is authorized, and recorded as a use, like the request that it replaces.
     policyCheck: 'deny-only',
     allowedWhenDiskFull: true,
+    mayBePoll: true,
     fields,
     handle: async (call, request) => {
       const host = requireCallingHost(runtime, call);
@@ -77,7 +83,7 @@ export function createDeliveryRoutes(runtime: Runtime): Engine {
     standby: { ordinaryWrites: ['*'] },
     // A rollout's write stays if the delivery then fails, and no response line would name its service.
     plainAuditRequestFields: ['name', 'revision'],
-    plainAuditFields: ['group', 'report_error'],
+    plainAuditFields: ['group', 'report_error', 'revalidation_error'],
     routes: [route],
   });
 }

@@ -23,7 +23,7 @@
 // - A confirmed read is a use of that version by its holder. So `access unused` omits the secret, and a containment
 //   lists it.
 // - The request has one pair of audit lines, with the paths in plain text and the tokens hashed. It counts once toward
-//   a rate limit quota, and not toward the quotas of its paths.
+//   a rate limit quota, and not toward the quotas of its paths. If a delivery carries it, that has the lines.
 //
 // # Where the code is
 //

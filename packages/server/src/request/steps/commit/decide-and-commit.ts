@@ -106,6 +106,7 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
 
   // 4. Record. One transaction holds all facts. A request that has none only checks its preconditions.
   const isEmpty = countFacts(decision, hostChanges) === 0;
+  if (!isEmpty && attempt.audited.flushRequest !== undefined) await attempt.audited.flushRequest();
   const needsLog = !isEmpty || isGuessableLogin(admitted, decision);
   if (!needsLog && inFlight.prerequisites.unconfirmedTerm !== undefined) await inFlight.prerequisites.confirmState();
   const outcome = needsLog
