@@ -9,7 +9,9 @@ import {
   type SpiffeBundle,
   type TrustBundle,
 } from '@lockstep/client/rotation/trust-bundle';
+import { spiffeMount } from '@lockstep/service/names';
 import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
+import type { CarriedChecks } from '../changes/carried-checks.ts';
 import type { PollSchedule } from '../changes/poll-schedule.ts';
 import { ItemHealth } from '../workload/item-health.ts';
 import type { Requester } from '../workload/options.ts';
@@ -46,9 +48,11 @@ export interface BundleSubscription {
 /** The bundles that an agent's workloads use. A bundle is polled while it has a subscriber. */
 export class TrustBundles {
   readonly #schedule: PollSchedule;
+  readonly #checks: CarriedChecks;
   readonly #shared = new Set<SharedBundle>();
 
-  constructor(schedule: PollSchedule) {
+  constructor(schedule: PollSchedule, checks: CarriedChecks) {
+    this.#checks = checks;
     this.#schedule = schedule;
   }
 
@@ -72,9 +76,16 @@ export class TrustBundles {
     const health = new ItemHealth(() => {
       for (const listener of polled.listeners) listener();
     });
+    const isOfServices = location.kind !== 'pki' && `${location.mount}/` === spiffeMount;
+    let held: JsonObject | undefined;
+    const read = async (signal: AbortSignal): Promise<MountBundle> => {
+      if (held === undefined || !isOfServices || !(await this.#checks.confirmBundle(held, signal)))
+        held = await readFromMount(location, location.kind === 'pki' ? 'trust-bundle' : 'trust_bundle/web', signal);
+      return await completeBundle(location, held, signal);
+    };
     const polled: PolledBundle<MountBundle> = new PolledBundle({
       mount: location.mount,
-      read: (signal) => readBundle(location, signal),
+      read,
       getIntervalMsMax: () => this.#schedule.intervalMs,
       startLoop: (poll) =>
         health.startLoop(`read the trust bundle of ${location.mount}`, async () => {
@@ -87,12 +98,15 @@ export class TrustBundles {
   }
 }
 
-async function readBundle({ kind, mount, client }: BundleLocation, signal: AbortSignal): Promise<MountBundle> {
-  const read = (path: string): Promise<JsonObject> =>
-    sendRequest(client, { operation: 'read', path: `${mount}/${path}` }, { signal });
-  const data = await read(kind === 'pki' ? 'trust-bundle' : 'trust_bundle/web');
+function readFromMount({ mount, client }: BundleLocation, path: string, signal: AbortSignal): Promise<JsonObject> {
+  return sendRequest(client, { operation: 'read', path: `${mount}/${path}` }, { signal });
+}
+
+/** Decodes the mount's own bundle, and reads those of its federated domains. */
+async function completeBundle(location: BundleLocation, data: JsonObject, signal: AbortSignal): Promise<MountBundle> {
+  const { kind } = location;
   if (kind === 'pki') return { ...decodePkiTrust(data, parseRoots), sequence: Number(data['sequence']) };
-  const map = kind === 'federated' ? (await read('trust_bundle/map'))['trust_domains'] : {};
+  const map = kind === 'federated' ? (await readFromMount(location, 'trust_bundle/map', signal))['trust_domains'] : {};
   const domains = Object.fromEntries(Object.entries(map ?? {}).map(([name, one]) => [name, decodeSpiffeBundle(one)]));
   const spiffe = { own: decodeSpiffeBundle(data), domains };
   return { ...decodeSpiffeTrust(data, parseRoots), sequence: Number(data['spiffe_sequence']), spiffe };

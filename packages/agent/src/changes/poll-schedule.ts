@@ -1,5 +1,11 @@
 import { randomInt } from 'node:crypto';
-import { pollJitterFraction } from '../sources/limits.ts';
+
+/** Range of an agent's period, in ten-thousandths of the interval. */
+const periodRange = { min: 9_000, max: 9_800 } as const;
+/** A poll that is closer than this part of a period counts as past. With it, no delay exceeds the interval. */
+const pastPollFraction = 0.02;
+/** The timers of one poll fire within this time, unless the machine is very busy. */
+const pollWindowMsMax = 100;
 
 /**
  * Gives an agent's periodic requests the same times, so that they share a batch.
@@ -13,7 +19,7 @@ export class PollSchedule {
 
   constructor(intervalMs: number) {
     this.intervalMs = intervalMs;
-    this.#periodMs = intervalMs * (1 - (pollJitterFraction * randomInt(5_000, 10_001)) / 10_000);
+    this.#periodMs = (intervalMs * randomInt(periodRange.min, periodRange.max + 1)) / 10_000;
   }
 
   /**
@@ -31,7 +37,15 @@ export class PollSchedule {
    */
   getDelayMs(polls = 1): number {
     const delayMs = this.#periodMs - ((performance.now() - this.#startMs) % this.#periodMs);
-    return delayMs + this.#periodMs * (delayMs < this.#periodMs / 10 ? polls : polls - 1);
+    return delayMs + this.#periodMs * (delayMs < this.#periodMs * pastPollFraction ? polls : polls - 1);
+  }
+
+  /** Returns the time until all timers of the current poll have fired, or 0 between polls. */
+  getWindowDelayMs(): number {
+    const earlyMs = Math.min(pollWindowMsMax, this.#periodMs * pastPollFraction);
+    const windowMs = Math.min(pollWindowMsMax, this.#periodMs / 10);
+    const elapsedMs = performance.now() - this.#startMs + earlyMs;
+    return elapsedMs < this.#periodMs ? 0 : Math.max(0, earlyMs + windowMs - (elapsedMs % this.#periodMs));
   }
 
   /** Returns the delay before the last poll within `delayMsMax`, or `delayMsMax` if there is none. */

@@ -6,14 +6,15 @@
 // the route, as Vault does, the items poll for 15 minutes. Each is also read once a day.
 //
 // Folders, static credentials and the secrets of plugins have no tag, so the agent polls them. It polls each trust
-// bundle once for the host, in the same batch as the revalidation.
-import type { Outcome } from '@lockstep/client/client';
+// bundle once for the host, in the same batch as the revalidation. On a host with services, a delivery carries both.
+import type { JsonObject, Outcome } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
 import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { type Revalidation, revalidatedItemsMax } from '@lockstep/reports/revalidation';
 import { refreshIntervalsPerTokenCheck } from '../workload/limits.ts';
 import type { Requester, Holder } from '../workload/options.ts';
+import type { CarriedChecks } from './carried-checks.ts';
 import type { PollSchedule } from './poll-schedule.ts';
 
 /** Time for which workloads poll by themselves after the cluster has refused `sys/revalidate`. */
@@ -34,6 +35,7 @@ interface Entry {
 
 interface RevalidatorOptions {
   readonly schedule: PollSchedule;
+  readonly checks?: CarriedChecks;
   readonly now: () => number;
 }
 
@@ -137,11 +139,9 @@ class Revalidator {
     const groups = [...Map.groupBy(entries, ({ holder }) => holder.getUnlimitedToken?.())];
     const asked = groups.flatMap(([token, own]) => (token === undefined ? [] : [{ token, own }]));
     const holders = asked.map(({ token, own }) => formatHolder(token, own));
-    const options = { signal, idempotencyKeys: 'none' } as const;
-    const outcome = await this.#session.request('write', 'sys/revalidate', { holders }, options);
-    if (this.#shouldRetry(outcome) && outcome.kind === 'refused') throw new RequestError(outcome);
-    if (isRefusal(outcome)) this.#refusedUntilMs = performance.now() + refusedRevalidationDelayMs;
-    const answers = outcome.kind === 'applied' && Array.isArray(outcome.data['holders']) ? outcome.data['holders'] : [];
+    const carried = await this.#options.checks?.revalidate(this.#session, { holders }, signal);
+    const answered = carried ?? (await this.#send({ holders }, signal));
+    const answers = Array.isArray(answered) ? answered : [];
     const nowMs = this.#options.now();
     const confirmed = new Set(asked.flatMap(({ own }, at) => listConfirmed(own, answers[at], nowMs)));
     for (const entry of entries) {
@@ -149,6 +149,14 @@ class Revalidator {
       this.delete(entry);
       entry.wake();
     }
+  }
+
+  /** Returns the unchecked `holders` of the response, or undefined if the request has failed. */
+  async #send(body: JsonObject, signal: AbortSignal): Promise<unknown> {
+    const outcome = await this.#session.request('write', 'sys/revalidate', body, { signal, idempotencyKeys: 'none' });
+    if (this.#shouldRetry(outcome) && outcome.kind === 'refused') throw new RequestError(outcome);
+    if (isRefusal(outcome)) this.#refusedUntilMs = performance.now() + refusedRevalidationDelayMs;
+    return outcome.kind === 'applied' ? outcome.data['holders'] : undefined;
   }
 
   /** The workloads' own requests would add to an overload, so they are the last resort. */

@@ -94,6 +94,7 @@ export class Agent {
     this.#host = new HostLogin(context, config, () => this.#restartWorkloads());
     this.#deliveries = new DeliveryClient(this.#host.session, {
       log: context.log,
+      checks: context.checks,
       onFirstResponse: () => context.schedule.noteStart(),
     });
     this.#health = {

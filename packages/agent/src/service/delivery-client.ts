@@ -13,6 +13,7 @@ import {
   type ServiceResult,
   servicesPerDeliveryMax,
 } from '@lockstep/reports/host-delivery';
+import type { CarriedChecks } from '../changes/carried-checks.ts';
 import type { Log } from '../workload/item-health.ts';
 import type { Requester } from '../workload/options.ts';
 import { deliveryCollectionMs } from './limits.ts';
@@ -41,6 +42,7 @@ export const toRequestError = ({ code, subcode, message }: DeliveryError): Reque
 
 interface DeliveryClientOptions {
   readonly log?: Log;
+  readonly checks?: CarriedChecks;
   readonly onFirstResponse?: () => void;
   readonly schedule?: ScheduleTimer;
 }
@@ -63,6 +65,7 @@ export class DeliveryClient {
   eventPosition: Promise<string> = this.#firstPosition.promise;
   readonly #host: Requester;
   readonly #log: Log | undefined;
+  readonly #checks: CarriedChecks | undefined;
   readonly #onFirstResponse: (() => void) | undefined;
   readonly #services = new Set<Call<RequestedService, ServiceResponse>>();
   readonly #reports = new Set<Call<JsonObject, DeliveryResponse>>();
@@ -73,9 +76,10 @@ export class DeliveryClient {
   /** Whether the next request waits after a failure other than an overload. */
   #isBackingOff = false;
 
-  constructor(host: Requester, { log, onFirstResponse, schedule }: DeliveryClientOptions = {}) {
+  constructor(host: Requester, { log, checks, onFirstResponse, schedule }: DeliveryClientOptions = {}) {
     this.#host = host;
     this.#log = log;
+    this.#checks = checks;
     this.#onFirstResponse = onFirstResponse;
     // The callers report the failures.
     const task = { action: 'deliver', onError: () => undefined, run: (signal: AbortSignal) => this.#run(signal) };
@@ -120,7 +124,7 @@ export class DeliveryClient {
     const { promise, resolve, reject } = Promise.withResolvers<Result>();
     const call = { request, resolve, reject };
     calls.add(call);
-    if (this.#isIdle) this.#loop.wake(deliveryCollectionMs);
+    if (this.#isIdle) this.#loop.wake(Math.max(deliveryCollectionMs, this.#checks?.getDelayMs() ?? 0));
     this.#isIdle = false;
     const result = await resolveUndefinedOnAbort(promise, signal).finally(() => calls.delete(call));
     if (result === undefined) throw signal.reason;
@@ -135,17 +139,24 @@ export class DeliveryClient {
     this.#isBackingOff = false;
     if (this.#isIdle) return Infinity;
     const running = this.hasResponse || services.some(({ request }) => request.held !== undefined);
+    const checks = this.#checks?.take(this.#host);
     const data: DeliveryRequest = {
       services: services.map(({ request }) => request),
       report: report?.request,
       running,
+      ...checks?.fields,
     };
     // A service that fills each response, or makes it fail, must not stay ahead of the others.
     for (const first of services.slice(0, 1)) if (this.#services.delete(first)) this.#services.add(first);
     const options = { signal, idempotencyKeys: 'none', mayQueue: true } as const;
-    const outcome = await this.#host.request('write', deliveryPath, data, options);
-    if (outcome.kind !== 'applied') return this.#fail(outcome);
-    const host = decodeResponse(outcome.data, services.length);
+    let host: DeliveryResponse | undefined;
+    try {
+      const outcome = await this.#host.request('write', deliveryPath, data, options);
+      if (outcome.kind !== 'applied') return this.#fail(outcome);
+      host = decodeResponse(outcome.data, services.length);
+    } finally {
+      checks?.settle(host);
+    }
     if (host === undefined)
       return this.#fail({ kind: 'unknown', message: `${deliveryPath} returned a malformed response` });
     if (!running) this.#onFirstResponse?.();

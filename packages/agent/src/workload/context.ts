@@ -7,6 +7,7 @@ import { SocketTable } from '../api-proxy/socket-table.ts';
 import { BundleReports } from '../bundle-report/bundle-reports.ts';
 import { SvidMinter } from '../certificates/svid-minter.ts';
 import { TrustBundles } from '../certificates/trust-bundles.ts';
+import { CarriedChecks } from '../changes/carried-checks.ts';
 import { ChangeFeeds } from '../changes/change-feed.ts';
 import { PollSchedule } from '../changes/poll-schedule.ts';
 import { Revalidators } from '../changes/revalidator.ts';
@@ -64,6 +65,7 @@ export interface AgentContext extends AgentContextOptions {
   readonly refreshIntervalMs: number;
   readonly machine: Machine;
   readonly schedule: PollSchedule;
+  readonly checks: CarriedChecks;
   readonly members: EndpointPool['members'];
   readonly bundles: TrustBundles;
   readonly minter: SvidMinter;
@@ -93,6 +95,7 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
   const connection = { ...own, endpoints: client.endpoints };
   const steps = new StepQueue();
   const schedule = new PollSchedule(refreshIntervalMs);
+  const checks = new CarriedChecks(schedule);
   return {
     ...options,
     connection,
@@ -100,8 +103,9 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     refreshIntervalMs,
     machine,
     schedule,
+    checks,
     members: client.endpoints.members,
-    bundles: new TrustBundles(schedule),
+    bundles: new TrustBundles(schedule, checks),
     minter: new SvidMinter(steps, machine.generateSvidKey),
     mounts: new MountLookups(),
     keyQueue: new ConcurrencyLimiter({ inFlightMax: rsaGenerationsMax }),
@@ -109,7 +113,7 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     busyDirectories: new Set(),
     hostName: options.hostName ?? hostname(),
     changes: new ChangeFeeds(connection, options.log),
-    revalidators: new Revalidators({ schedule, now: options.now }),
+    revalidators: new Revalidators({ schedule, checks, now: options.now }),
     reports: new BundleReports(options.log),
     socketTable: new SocketTable(),
     proxyQueue: new ConcurrencyLimiter({ inFlightMax: sharedRequestsMax }),

@@ -98,12 +98,21 @@ test('a host starts ten services with five requests, over one connection beside 
   expect(cost).toEqual({ requests: 5, connections: 2, logins: 1 });
 });
 
-test('a steady host sends fewer than two requests in each refresh interval', async () => {
+test('a steady host sends fewer than two requests in each refresh interval, and its poll writes one audit line', async () => {
   await using host = await startMeasured('steady', { refresh_interval: '1s' });
   const before = host.requests.length;
   const offset = cluster.node.audited.length;
   const startMs = performance.now();
-  await waitUntil(() => listAudited(offset).filter((path) => path === 'sys/revalidate').length >= 5);
+  // A busy machine can separate the timers of one poll, so it is enough that some polls have no line between them.
+  const listLines = (): readonly string[] => cluster.node.audited.slice(offset).split('\n');
+  const isShort = (line: string): boolean => line.includes('"poll_id"') && !line.includes('"response":');
+  await waitUntil(() => listLines().some((_, at, lines) => lines.slice(at, at + 4).filter(isShort).length === 4));
+  const { poll_id: pollId } = JSON.parse(listLines().findLast(isShort) ?? '');
+  const full = cluster.node.audited.split('\n').find((line) => line.includes(pollId));
+  expect(JSON.parse(full ?? '').response.data).toMatchObject({
+    holders: [{ valid: true }],
+    trust_bundle_confirmed: true,
+  });
   expect(host.requests.length - before).toBeLessThan((2 * (performance.now() - startMs)) / 1_000);
 });
 
