@@ -39,6 +39,7 @@ export async function checkImpliedLogin(world: World): Promise<void> {
   }
   // The event of the change lies between the two positions, so only the first subscription would receive it.
   if (!(Number(indexes[0]) < Number(indexes[1]))) fail('delivery/event-position', indexes.join());
+  await repeatPolls(world, token);
   await checkSharedReads(world, name, token);
   await checkContacts(world, name, token);
   const suspect = new Suspect(world);
@@ -48,6 +49,23 @@ export async function checkImpliedLogin(world: World): Promise<void> {
   await suspect.checkStatus();
   await write('sys/containment/release', { principal: entityId });
   await remove(`sys/services/${name}`);
+}
+
+/** Repeats requests with current and with outdated tags. `audited-deliveries.ts` checks their lines. */
+async function repeatPolls(world: World, token: string): Promise<void> {
+  const name = 'shop-polled';
+  const declare = (path: string) =>
+    world.write(`sys/services/${name}`, { owner: 'shop', runs_on: { hosts: 'shop-web' }, env: { API: path } });
+  for (const path of ['shop-kv/a', 'shop-kv/b']) {
+    await declare(path);
+    const { definition, secrets } = requireOk(await requestDelivery(world, token, { name })).data;
+    const tags = [definition?.etag, secrets[0]?.etag];
+    // One node receives each request at least twice.
+    for (const held of [tags.join(' '), ...tags])
+      for (let count = 0; count <= world.cluster.machines.length; count++)
+        await requestDelivery(world, token, { name, held });
+  }
+  await world.remove(`sys/services/${name}`);
 }
 
 /** A `deny` rule of the service stops the secret on all hosts, and one of a host stops only that host. */

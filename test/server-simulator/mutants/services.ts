@@ -66,6 +66,18 @@ export const mutants: readonly MutantRow[] = [
     ['/delivery/service-reader.ts', 'this.#findHeld(tag) === tag', 'true'],
   ],
   [
+    'sent-value-has-short-line',
+    'services',
+    'unaudited-delivery/sent',
+    ['/delivery/deliver-services.ts', 'data === undefined && error === undefined', 'error === undefined'],
+  ],
+  [
+    'poll-id-ignores-versions',
+    'services',
+    'unaudited-delivery/held',
+    ['/delivery/deliver-services.ts', 'JSON.stringify([service, deliveries[at]])', 'service.name'],
+  ],
+  [
     'delivery-keeps-outdated-result',
     'services',
     'delivery/kept-result',

@@ -1,10 +1,12 @@
 // Invariants: each success and each denial has a response line in the audit log of the node that sent it.
 // The main log has the line of each request with a valid token, and none of a refused client that sent no token.
 // An implied or nested request is audited as successful only if the enclosing request may have been committed.
+// `audited-deliveries.ts` checks the versions in the line of a delivery.
 // A node that cannot audit fails its health check unless all nodes share the fault, and recovers without traffic.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unauthenticatedFileSuffix } from '@lockstep/audit/unauthenticated-log';
+import { watchDeliveries } from '../audited-deliveries.ts';
 import type { Machine } from '../cluster.ts';
 import { fullFiles } from '../platform/files.ts';
 import { sleep } from '../platform/virtual-time.ts';
@@ -19,6 +21,7 @@ export const workload: Workload = {
     const refused = new Set<string>();
     const anonymousDenials = new Set<string>();
     const names = new Set<string>();
+    const checkDelivery = watchDeliveries(world);
     events.on('response', ({ operation, path, machine, token }, { ok, status, requestId }) => {
       if (status === 429 || (status === 400 && path.includes('/move/'))) refused.add(requestId);
       // The routes of seals and health need no token, and are not audited.
@@ -38,7 +41,9 @@ export const workload: Workload = {
         for (const name of names)
           for (const line of readLines(join(cluster.folder.path, name, 'audit.log'))) {
             if (!line.includes('"type":"response"')) continue;
-            const { request, error, auth, chain } = JSON.parse(line);
+            const entry = JSON.parse(line);
+            const { request, error, auth, chain } = entry;
+            checkDelivery(name, entry);
             if (chain.log === undefined ? anonymousDenials.has(request.id) : auth?.accessor !== undefined)
               fail('wrong-audit-log', `${name}: ${request.operation} ${request.path}`);
             unseen.delete(request.id);
