@@ -20,6 +20,8 @@ test('counts the work of a light host and a real agent', async () => {
       rest_cores: positive,
       subscribed_cores: positive,
       idle_cores: positive,
+      poll_audit_bytes: positive,
+      rest_audit_gb_per_day: positive,
     },
     cold_start: {
       items_per_host: positive,

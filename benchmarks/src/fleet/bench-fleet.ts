@@ -107,7 +107,7 @@ function parseOptions(args: BenchmarkArgs): FleetOptions {
     enrollment: args.has('enrollment') ? resolve(args.text('enrollment', '')) : undefined,
     isEnrollmentOnly: args.has('enroll-only'),
     phases,
-    steadySeconds: args.count('seconds', 60, 3_600),
+    steadySeconds: args.count('seconds', 60, 86_400),
     intervalSeconds: args.has('interval') ? args.count('interval', 60, 3_600) : undefined,
     ttlSeconds: args.has('ttl') ? args.count('ttl', 1, 3_600) : undefined,
     timeoutSeconds: args.count('timeout', 1_800, 86_400),
@@ -163,6 +163,8 @@ async function benchFleet(options: FleetOptions, report: WriteLine, print: Write
   let baseline: Baseline | undefined;
   for (const [name, run] of Object.entries(runs)) {
     if (laterPhases.includes(name) && !options.phases.includes(name)) continue;
+    // A host's first poll has full audit lines, which it repeats only after hours.
+    if (name === 'steady') await phases.rest(options.intervalSeconds ?? 60);
     const figures = await measurePhase(measured, run);
     // A large fleet takes many minutes, and a later phase may fail.
     report(`\n${formatPhases(new Map([[name, figures]]))}`);

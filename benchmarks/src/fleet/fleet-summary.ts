@@ -12,6 +12,8 @@ const labels = [
   ['rest_cores', 'Node cores at rest'],
   ['subscribed_cores', '  with only the subscriptions'],
   ['idle_cores', '  while the hosts pause'],
+  ['poll_audit_bytes', 'Audit bytes for an unchanged poll'],
+  ['rest_audit_gb_per_day', 'Audit GB a day at rest'],
   ['expired_credentials', 'Expired credentials'],
 ] as const;
 
@@ -41,6 +43,7 @@ export function summarizeFleet(
   const pollMs = hasPolls ? getMsAbove(steady, baseline.subscribedCores) / steady.polls : undefined;
   const netStartMs =
     hasPolls && start !== undefined ? getMsAbove(start, baseline.idleCores) - start.polls * (pollMs ?? 0) : undefined;
+  const auditBytes = (steady?.audit_kb_per_host ?? 0) * 1_000 * hosts;
   return {
     start_seconds: start?.seconds,
     start_cpu_ms: start?.node_cpu_ms_per_host,
@@ -51,6 +54,8 @@ export function summarizeFleet(
     rest_cores: steady?.node_cores,
     subscribed_cores: baseline?.subscribedCores,
     idle_cores: baseline?.idleCores,
+    poll_audit_bytes: hasPolls ? Math.round(auditBytes / steady.polls) : undefined,
+    rest_audit_gb_per_day: steady && Number((((auditBytes / steady.counted_seconds) * 86_400) / 1e9).toPrecision(3)),
     expired_credentials: [...phases.values()].reduce((sum, phase) => sum + phase.expired_credentials, 0),
   };
 }

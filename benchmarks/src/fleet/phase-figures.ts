@@ -1,6 +1,6 @@
-import { statSync } from 'node:fs';
 import type { Client } from '@lockstep/client/client';
 import { formatMultiColumnTable } from '@lockstep/reports/text-table';
+import { countAuditBytes } from '@lockstep/test/support/cluster/audit-reader';
 import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { readCpuSeconds, readPreciseCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { roundToHundredths } from '@lockstep/test/support/histogram';
@@ -214,7 +214,7 @@ async function readCosts(cluster: TestCluster, fleet: FleetProcesses, counts: Fl
       state_reads: sum('vault_barrier_get_count'),
       keys_written: sum('vault_barrier_put_count'),
       uses: sum('lockstep_uses_written_total'),
-      audit_bytes: statSync(node.auditFile).size,
+      audit_bytes: countAuditBytes(node.auditFile),
       shed_requests: sum('lockstep_requests_shed_total'),
       shed_connections: sum('lockstep_connections_shed_total'),
       elections: sum('lockstep_raft_elections_total'),

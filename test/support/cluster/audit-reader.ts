@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { statSync, existsSync, readFileSync } from 'node:fs';
 import { unauthenticatedFileSuffix } from '@lockstep/audit/unauthenticated-log';
 
 /** Reads both logs of a file device as one, with the lines that any other kind of device receives. */
@@ -42,4 +42,9 @@ function findRequestLineId(line: string): string | undefined {
 
 function getTime(line = ''): string {
   return /"time":"([^"]*)"/.exec(line)?.[1] ?? '';
+}
+
+/** Returns the size of the current files of both logs of a file device. */
+export function countAuditBytes(auditFile: string): number {
+  return statSync(auditFile).size + statSync(auditFile + unauthenticatedFileSuffix).size;
 }
