@@ -110,7 +110,7 @@ test('a steady host sends fewer than two requests in each refresh interval, and 
   const { poll_id: pollId } = JSON.parse(listLines().findLast(isShort) ?? '');
   const full = cluster.node.audited.split('\n').find((line) => line.includes(pollId));
   expect(JSON.parse(full ?? '').response.data).toMatchObject({
-    holders: [{ valid: true }],
+    holders: expect.arrayContaining([expect.objectContaining({ valid: true, lease_ttls: [expect.any(Number)] })]),
     trust_bundle_confirmed: true,
   });
   expect(host.requests.length - before).toBeLessThan((2 * (performance.now() - startMs)) / 1_000);

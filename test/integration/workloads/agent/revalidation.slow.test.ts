@@ -188,10 +188,10 @@ describe('an agent', () => {
       .split('\n')
       .slice(1, -1)
       .map((line) => JSON.parse(line))
-      .flatMap(({ type, request }) => (type === 'request' ? [request.path] : []));
+      .flatMap(({ type, request }) => (type === 'response' ? [request.path] : []));
   const waitForRounds = async (count: number): Promise<readonly string[]> => {
     const offset = cluster.node.audited.length;
-    await waitUntil(() => listRequests(offset).filter((path) => path === 'sys/revalidate').length >= count);
+    await waitUntil(() => listRequests(offset).filter((path) => path === 'sys/hosts/self/deliver').length >= count);
     return listRequests(offset);
   };
 

@@ -49,8 +49,9 @@ async function startHost(name: string, serviceCount = 1) {
 }
 
 test('a repeated poll of ten services writes one short line, whose ID leads to the held versions', async () => {
-  const { body, poll } = await startHost('rest', 10);
+  const { host, body, poll } = await startHost('rest', 10);
   const first = await poll();
+  await host.write('auth/token/renew-self', {});
   const second = await poll({ services: body.services.toReversed() });
   expect(second.data).toMatchObject({ trust_bundle_confirmed: true, holders: [{ valid: true }] });
   expect(first.lines.map(({ type }) => type)).toEqual(['request', 'response']);
