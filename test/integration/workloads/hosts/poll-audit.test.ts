@@ -66,7 +66,8 @@ test('a repeated poll of ten services writes one short line, whose ID leads to t
 
 test('a search returns the same fields for a short line as for full ones', async () => {
   const { poll, entity } = await startHost('search');
-  const [first, second] = [await poll(), await poll()];
+  const first = await poll();
+  const second = await poll();
   const { requests } = await getData(root, 'GET', `sys/audit-query?path=${deliveryPath}&entity_id=${entity}&limit=2`);
   expect(requests[1]).toMatchObject({ request_id: first.lines[0].request.id, outcome: 'succeeded' });
   expect(requests[0]).toEqual({ ...requests[1], request_id: second.lines[0].request.id, time: second.lines[0].time });

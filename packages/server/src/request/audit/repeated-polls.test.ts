@@ -1,13 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { RepeatedPolls } from './repeated-polls.ts';
 
-beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
-afterEach(() => void vi.useRealTimers());
-
 /** Returns a function that sends a poll, and returns the lines that the device has accepted for it. */
-function createNode(): (lostLine?: string) => Promise<readonly string[]> {
-  const polls = new RepeatedPolls();
+function createNode(clock = { nowMs: 0 }): (lostLine?: string) => Promise<readonly string[]> {
+  const polls = new RepeatedPolls(() => clock.nowMs);
   return async (lostLine) => {
     const accepted: string[] = [];
     const write = (line: string) => async (): Promise<void> => {
@@ -35,10 +32,11 @@ test('refuses a poll whose short line is lost', async () => {
 });
 
 test('writes full lines again after six hours, however many short ones lie between', async () => {
-  const poll = createNode();
+  const clock = { nowMs: 0 };
+  const poll = createNode(clock);
   await poll();
-  vi.advanceTimersByTime(6 * 3_600_000 - 1);
+  clock.nowMs = 6 * 3_600_000 - 1;
   expect(await poll()).toEqual(['short']);
-  vi.advanceTimersByTime(1);
+  clock.nowMs += 1;
   expect(await poll()).toEqual(['request', 'response']);
 });

@@ -1,5 +1,5 @@
-// A *poll* is a request that has changed nothing and delivered nothing. The first poll of its kind has the usual pair of
-// lines, and the response line has a `poll_id`. A repetition has one short line with that ID.
+// A *poll* is a request that has changed nothing and delivered nothing. The first poll of its kind has the usual pair
+// of lines, and the response line has a `poll_id`. A repetition has one short line with that ID.
 //
 // Only the reply shows whether a request is a poll, so a route with `mayBePoll` has its request line deferred. The line
 // is still written before the request or one of its parts proposes a transaction, and before any other response line.
@@ -24,10 +24,16 @@ export interface PollCandidate {
 
 /** Decides which of a node's polls get a short line. */
 export class RepeatedPolls {
-  /** When a device accepted the full lines of each poll ID, on the `performance.now()` clock. */
+  /** When a device accepted the full lines of each poll ID. */
   readonly #fullLinesMs = createLruCache<number>(knownPollsMax);
   /** The running requests by their IDs. */
   readonly #flushes = new Map<string, () => Promise<void>>();
+  readonly #nowMs: () => number;
+
+  /** @param nowMs - A monotonic clock. */
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs;
+  }
 
   /** Returns the writer of a candidate. */
   begin({ requestId, lines, computeId, writeShortLine }: PollCandidate): RequestAuditWriter {
@@ -48,7 +54,7 @@ export class RepeatedPolls {
           return await writeShortLine(pollId).catch(refusePoll);
         await flushRequest();
         await lines.writeResponse(pollId === undefined ? reply : addPollId(reply, pollId), ...rest);
-        if (pollId !== undefined) this.#fullLinesMs.set(pollId, performance.now());
+        if (pollId !== undefined) this.#fullLinesMs.set(pollId, this.#nowMs());
       },
       writeError: async (...error) => {
         this.#flushes.delete(requestId);
@@ -69,7 +75,7 @@ export class RepeatedPolls {
   }
 
   #hasRecentFullLines(pollId: string): boolean {
-    return performance.now() - (this.#fullLinesMs.get(pollId) ?? -Infinity) < fullLinesIntervalMs;
+    return this.#nowMs() - (this.#fullLinesMs.get(pollId) ?? -Infinity) < fullLinesIntervalMs;
   }
 }
 
