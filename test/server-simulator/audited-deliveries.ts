@@ -1,5 +1,5 @@
 // Invariant: the audit log of the node that has answered a delivery names each version that it has sent or confirmed.
-// A sent value is in the delivery's own response line. A confirmed one may be in an earlier line with the same `poll_id`.
+// A sent value is in the delivery's own response line. A confirmed one may be in an earlier line with its `poll_id`.
 import type { AuditedDelivery } from '@lockstep/contract/implied-login';
 import { deliveryPath, type DeliveryResponse } from '@lockstep/reports/host-delivery';
 import type { World } from './world.ts';
