@@ -46,5 +46,7 @@ function getTime(line = ''): string {
 
 /** Returns the size of the current files of both logs of a file device. */
 export function countAuditBytes(auditFile: string): number {
-  return statSync(auditFile).size + statSync(auditFile + unauthenticatedFileSuffix).size;
+  // An earlier release has only the main log.
+  const other = statSync(auditFile + unauthenticatedFileSuffix, { throwIfNoEntry: false });
+  return statSync(auditFile).size + (other?.size ?? 0);
 }
