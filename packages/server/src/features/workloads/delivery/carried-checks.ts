@@ -44,7 +44,7 @@ function isConfirmedHolder({ valid, changed, lease_ttls: ttls }: Revalidation): 
 /** The bundle is public, so no policy applies. */
 async function isCurrentBundle({ runtime, scope, call }: DeliveryContext, digest: string): Promise<boolean> {
   const target = findTarget(runtime, scope, 'read', `${spiffeMount}trust_bundle/web`);
-  if (target?.mount.engine.kind !== 'spiffe') return false;
+  if (target?.mount.engine.describeSvid === undefined) return false;
   try {
     const bundle = await readRawAsServer(runtime, call, target);
     return bundle !== undefined && digestTrustBundle(bundle) === digest;
