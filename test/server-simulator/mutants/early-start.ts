@@ -12,7 +12,11 @@ export const mutants: readonly MutantRow[] = [
     'unconfirmed-error-returned',
     'early-start@three-nodes',
     'stale-leader/error',
-    ['/request/handle-request.ts', 'await confirmError(inFlight, thrown)', 'thrown'],
+    [
+      '/request/handle-request.ts',
+      'await confirmFailure(runtime, inFlight, thrown)',
+      "{ kind: 'error', error: thrown }",
+    ],
   ],
   [
     'confirmation-of-another-term',

@@ -1,7 +1,6 @@
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import type { ApiRequest, ApiResponse } from './api-request.ts';
 import { InFlightRequest, type RequestMeasurements } from './in-flight-request.ts';
-import { LeadershipEndedError } from './prerequisites.ts';
 import { isSelfContained } from './routing/self-contained.ts';
 import type { Runtime } from './runtime/runtime.ts';
 import { resolve, resolveAsLeader } from './steps/1-resolve.ts';
@@ -9,7 +8,7 @@ import { limitAndForward } from './steps/2-limit.ts';
 import { admit } from './steps/3-admit.ts';
 import { commit } from './steps/4-commit.ts';
 import { respond } from './steps/5-respond.ts';
-import { confirmError, respondWithError } from './steps/respond-with-error.ts';
+import { confirmFailure, respondWithError } from './steps/respond-with-error.ts';
 
 /**
  * Handles a request that needs the replicated state. This function is the security boundary of every engine's route.
@@ -75,10 +74,9 @@ export async function handleRequest(
       // starts to revoke it and refuses the request, unless the node is sealed and so cannot revoke it.
       return await respond(runtime, attempt, outcome, startMs);
     } catch (thrown) {
-      const error = await confirmError(inFlight, thrown);
-      const mayBeStale = error instanceof LeadershipEndedError && prerequisites.unconfirmedTerm !== undefined;
-      if (!mayBeStale) return await respondWithError(runtime, inFlight, error);
-      inFlight.noteLeadershipEnded();
+      // An attempt that a former leader has decided from its own state has changed nothing, and starts again.
+      const failure = await confirmFailure(runtime, inFlight, thrown);
+      if (failure.kind === 'error') return await respondWithError(runtime, inFlight, failure.error);
     }
   }
 }

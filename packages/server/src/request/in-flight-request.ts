@@ -27,6 +27,8 @@ export class InFlightRequest {
   readonly measured: RequestMeasurements;
   /** The version of the idempotency record that the first attempt found. */
   firstIdempotencyVersion: number | undefined;
+  /** True once the request has counted toward its rate limit quotas. */
+  isCharged = false;
   #resolved: ResolvedRequest | undefined;
   #admitted: AdmittedRequest | undefined;
   #isAttemptAdmitted = false;

@@ -15,13 +15,14 @@ import { admit } from './3-admit.ts';
  * @throws {LockstepError} `rate-limited` if a quota is exceeded.
  */
 export function limitAndForward(runtime: Runtime, resolved: ResolvedRequest): Promise<ApiResponse | undefined> {
-  const { request, resolution, now } = resolved;
+  const { request, resolution, now, inFlight } = resolved;
   if (request.isProbe === true) return Promise.resolve(undefined);
   if (request.items !== undefined) return chargeCombinedRequest(runtime, resolved);
 
   const { worker, forward } = runtime.features;
   if (worker !== undefined) return worker.accept(request, resolution, now);
-  chargeRateLimitQuota(runtime, request, now, resolution);
+  if (!inFlight.isCharged) chargeRateLimitQuota(runtime, request, now, resolution);
+  inFlight.isCharged = true;
   return forward(resolved);
 }
 
@@ -30,6 +31,7 @@ export function limitAndForward(runtime: Runtime, resolved: ResolvedRequest): Pr
  * declined request must spend no quota and no use of its token. That is why step 3 has a trial run here.
  */
 async function chargeCombinedRequest(runtime: Runtime, resolved: ResolvedRequest): Promise<undefined> {
+  if (resolved.inFlight.isCharged) return;
   const chargeItems = await prepareItemCharges(runtime, resolved.request, resolved.now, resolved.resolution);
   try {
     // The metrics omit the trial run.
@@ -38,4 +40,5 @@ async function chargeCombinedRequest(runtime: Runtime, resolved: ResolvedRequest
     throw error instanceof LockstepError ? createDeclinedError() : error;
   }
   await chargeItems();
+  resolved.inFlight.isCharged = true;
 }

@@ -4,6 +4,7 @@ import type { InFlightRequest, ResolvedRequest } from '../in-flight-request.ts';
 import { recordFailedRequestUse } from '../inventory/request-use.ts';
 import { describeLoginFailure } from '../audit/login-failures.ts';
 import { consumeTokenUseOnFailure, type FailedTokenUse } from '../credentials/token-uses.ts';
+import { LeadershipEndedError } from '../prerequisites.ts';
 import { recordFailure } from '../record-failure.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { rootScope } from '../scope.ts';
@@ -11,19 +12,34 @@ import { rootScope } from '../scope.ts';
 /** Errors that say nothing about the state, and after which a confirmation could only time out. */
 const stateIndependentCodes: ReadonlySet<ErrorCode> = new Set(['sealed', 'deadline-exceeded', 'outcome-unknown']);
 
+type Failure = { readonly kind: 'error'; readonly error: unknown } | { readonly kind: 'start-again' };
+
 /**
- * Waits for the prerequisites of a failed request, because an error is a response too.
- *
- * @returns The error, or the one of a prerequisite that has failed.
+ * Waits for the prerequisites of a failed request, because an error is a response too. The error of a prerequisite
+ * replaces `thrown`.
  */
-export async function confirmError({ prerequisites }: InFlightRequest, error: unknown): Promise<unknown> {
+export async function confirmFailure(runtime: Runtime, inFlight: InFlightRequest, thrown: unknown): Promise<Failure> {
+  const { prerequisites } = inFlight;
   try {
     await prerequisites.requestLine;
-    if (!(error instanceof LockstepError && stateIndependentCodes.has(error.code))) await prerequisites.confirmState();
-    return error;
-  } catch (failure) {
-    return failure;
+    if (!(thrown instanceof LockstepError && stateIndependentCodes.has(thrown.code)))
+      await prerequisites.confirmState();
+    return { kind: 'error', error: thrown };
+  } catch (error) {
+    if (!(error instanceof LeadershipEndedError)) return { kind: 'error', error };
+    return await abandonAttempt(runtime, inFlight, error);
   }
+}
+
+/** Writes the response lines of the attempt's nested requests, and prepares the next attempt. */
+async function abandonAttempt(runtime: Runtime, inFlight: InFlightRequest, cause: LockstepError): Promise<Failure> {
+  try {
+    if (inFlight.admitted !== undefined) await runtime.deferredResponses.write(inFlight.admitted.reads, cause);
+  } catch (error) {
+    return { kind: 'error', error };
+  }
+  inFlight.noteLeadershipEnded();
+  return { kind: 'start-again' };
 }
 
 /** Handles the error of any step: chooses the error for the client, counts it, and writes its audit line. */
