@@ -37,6 +37,10 @@ export class EncodedVersions {
     return secretMetadataCodec.decode(this.#record.subarray(this.#getOffset(0), this.#getOffset(end))).versions;
   }
 
+  decodeLatest(): SecretVersion | undefined {
+    return secretMetadataCodec.decode(this.sliceFrom(Math.max(0, this.count - 1))).versions[0];
+  }
+
   /** Decodes the record's other fields. */
   decodeWithoutVersions(): Omit<SecretMetadata, 'versions'> {
     const head = this.#record.subarray(0, this.#getOffset(0));

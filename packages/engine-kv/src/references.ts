@@ -16,7 +16,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { describeStaleCopies, findStaleCopies } from '@lockstep/contract/stale-copies';
 import { hasDataCapability } from './data-capability.ts';
-import { isDeletedOrDestroyed, readMetadata, readReferences } from './records.ts';
+import { isDeletedOrDestroyed, readEncodedVersions, readReferences } from './records.ts';
 
 /**
  * Maximum length of a secret's values in which the server searches for stale copies. The search blocks the leader's
@@ -54,7 +54,7 @@ export function resolveWrite(call: Call, path: string, { data, references: given
     return dropBeforeUpgrade(call, { fields, references, warnings: [] });
   }
   const state = ignoreConflicts(call.state, 'the kept references hold for the new data, whichever version they are of');
-  const latest = readMetadata(state, path)?.versions.at(-1);
+  const latest = readEncodedVersions(state, path)?.decodeLatest();
   const plain = { fields: data, references: {}, warnings: [] };
   if (latest?.hasReferences !== true || isDeletedOrDestroyed(latest, call.now)) return plain;
   return keepHolding(call, path, plain, readReferences(state, path, latest));
