@@ -32,7 +32,8 @@ server | dev | up)
   # runtime-options.ts in packages/dev-cluster gives the reasons for these variables and options.
   export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
   export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-4}"
-  set -- --initial-old-space-size=128 --max-semi-space-size=16 --report-exclude-env "$@"
+  set -- --initial-old-space-size=128 --max-semi-space-size=64 --external-memory-accounted-in-global-limit \
+    --report-exclude-env "$@"
   ;;
 esac
 launch "$node" "$@"

@@ -1,15 +1,17 @@
 /**
  * Node.js arguments for a node process. A busy leader allocates off-heap buffers as fast as it writes its log. With a
  * small heap, V8 would run many full collections per second and use a quarter of the CPU time. A 128 MiB initial old
- * space prevents that. A 16 MiB semi-space instead of the default 64 MiB saves memory and shortens collection pauses,
- * at the same CPU time.
+ * space prevents that, and so does counting the buffers toward the heap's limit instead of a low one of their own.
+ * With a semi-space of 64 MiB, most requests end before a collection has to copy their objects. V8 grows the
+ * semi-space only under load.
  *
  * A diagnostic report would include the environment, which may contain cloud credentials. `process.report.excludeEnv`
  * does not apply to worker threads, but the option does. scripts/package/lockstep.sh passes the same arguments.
  */
 export const nodeJsArguments: readonly string[] = [
   '--initial-old-space-size=128',
-  '--max-semi-space-size=16',
+  '--max-semi-space-size=64',
+  '--external-memory-accounted-in-global-limit',
   '--report-exclude-env',
 ];
 
