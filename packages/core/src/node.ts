@@ -17,7 +17,7 @@ export function startNode(options: NodeOptions): ConsensusNode {
     propose: (transaction, done, flags) => node.proposals.propose(transaction, done, flags),
     holdTransactions: () => node.proposals.hold(),
     readIndex: (done) => node.reads.readIndex(done),
-    peekRead: () => node.reads.peek(node.feed.applied),
+    peekRead: (allowsUnconfirmed) => node.reads.peek(node.feed.applied, allowsUnconfirmed),
     isLeaderInTerm: (term) => node.core.role === 'leader' && node.core.term === term,
     stateSynced: (index) => node.compaction.synced(index),
     status: () => node.status(),

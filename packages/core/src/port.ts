@@ -47,8 +47,10 @@ export interface Consensus {
   /**
    * Returns what `readIndex` would confirm, without asking a quorum. The result is undefined unless this node is the
    * leader, has applied all that it has committed, and has recently heard from a quorum.
+   *
+   * @param allowsUnconfirmed - If false, a leader that has other voters returns nothing.
    */
-  readonly peekRead: () => LeaderRead | undefined;
+  readonly peekRead: (allowsUnconfirmed: boolean) => LeaderRead | undefined;
   readonly isLeaderInTerm: (term: Term) => boolean;
   /** Stops delaying the forward step of this node's wall clock, up to `untilMs` (milliseconds since the Unix epoch). */
   readonly acceptClockStep: (untilMs: number) => void;

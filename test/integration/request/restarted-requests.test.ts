@@ -38,7 +38,7 @@ test('charges a rate limit quota once', async () => {
 function writeInEndedTerm(path: string, data: ApiRequest['data']): Promise<ApiResponse> {
   const real = node.runtime;
   const peekRead: Runtime['peekRead'] = () => {
-    const read = real.peekRead();
+    const read = real.peekRead(true);
     if (read === undefined) throw new Error('the node is not a ready leader');
     return { now: read.now, unconfirmedTerm: Term(0) };
   };

@@ -95,13 +95,13 @@ export class ReadIndexQueue {
   }
 
   /** See `Consensus.peekRead`. */
-  peek(applied: LogIndex): LeaderRead | undefined {
-    const { core, leadership, time, clock, timings } = this.#options;
-    if (this.#isClosed || !leadership.isReady() || applied < core.commit) return undefined;
-    if (core.findReadIndex(() => false) !== undefined) return { ...time.read(), unconfirmedTerm: undefined };
-    const oldestMs = clock.nowMs() - silentHeartbeatsMax * timings.heartbeatTicks * timings.tickMs;
-    const hasReplied = (peer: NodeId): boolean => (this.#repliedMs.get(peer) ?? -Infinity) >= oldestMs;
-    return core.findReadIndex(hasReplied) === undefined ? undefined : { ...time.read(), unconfirmedTerm: core.term };
+  peek(applied: LogIndex, allowsUnconfirmed: boolean): LeaderRead | undefined {
+    const { core, leadership, time } = this.#options;
+    if (this.#isClosed || applied < core.commit) return undefined;
+    const isOnlyVoter = core.findReadIndex(() => false) !== undefined;
+    if (!isOnlyVoter && !(allowsUnconfirmed && this.#hasRecentQuorum())) return undefined;
+    if (!leadership.isReady()) return undefined;
+    return { ...time.read(), unconfirmedTerm: isOnlyVoter ? undefined : core.term };
   }
 
   /** Handles a follower's ReadIndex request. Unless it has this node's term, a round of heartbeats confirms it. */
@@ -207,6 +207,12 @@ export class ReadIndexQueue {
     this.#isClosed = true;
     for (const id of this.#rounds.keys()) this.#requeue(id);
     this.#refuseAll('no-leader');
+  }
+
+  #hasRecentQuorum(): boolean {
+    const { core, clock, timings } = this.#options;
+    const oldestMs = clock.nowMs() - silentHeartbeatsMax * timings.heartbeatTicks * timings.tickMs;
+    return core.findReadIndex((peer) => (this.#repliedMs.get(peer) ?? -Infinity) >= oldestMs) !== undefined;
   }
 
   #beginWithCore(): void {

@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { NodeId, Term } from '@lockstep/contract/ids';
+import type { NodeId } from '@lockstep/contract/ids';
 import type { RequestRefusalReason } from '@lockstep/core/peers/peers';
-import type { Consensus, LeaderRead, NodeStatus, ProposeOptions, ProposeOutcome } from '@lockstep/core/port';
+import type { Consensus, NodeStatus, ProposeOptions, ProposeOutcome } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
 import { isStandbyMember } from '@lockstep/core/regions/regions';
 import type { PendingWrites, WriteOutcome } from '../../apply/pending-writes.ts';
@@ -40,10 +40,7 @@ export interface ReplicatedLog {
   readonly listVoterIds: () => readonly NodeId[];
   readonly confirmRead: (deadline: number) => Promise<ReadTime>;
   /** Absent in a request worker, whose state may be behind the main thread's. */
-  readonly leader?: {
-    readonly peekRead: () => LeaderRead | undefined;
-    readonly isLeaderInTerm: (term: Term) => boolean;
-  };
+  readonly leader?: Pick<Consensus, 'peekRead' | 'isLeaderInTerm'>;
   readonly record: (transaction: Uint8Array, deadline: number, requestOptions: RecordOptions) => Promise<WriteOutcome>;
   readonly waitForStandby: (timeoutMs: number) => Promise<readonly string[]>;
 }

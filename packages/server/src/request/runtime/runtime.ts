@@ -277,8 +277,10 @@ export class Runtime implements Authorizer, EngineRunner {
   }
 
   /** Returns the cluster time at once if this node can read its state as the leader. See `Consensus.peekRead`. */
-  peekRead(): { readonly now: TimeMs; readonly unconfirmedTerm: Term | undefined } | undefined {
-    const read = this.#options.replicatedLog.leader?.peekRead();
+  peekRead(
+    allowsUnconfirmed: boolean,
+  ): { readonly now: TimeMs; readonly unconfirmedTerm: Term | undefined } | undefined {
+    const read = this.#options.replicatedLog.leader?.peekRead(allowsUnconfirmed);
     if (read === undefined) return undefined;
     const now = this.#toClusterTime({ timeMs: read.timeMs, stepMs: read.stepMs ?? 0 });
     return { now, unconfirmedTerm: read.unconfirmedTerm };

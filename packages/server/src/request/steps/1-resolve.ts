@@ -35,10 +35,10 @@ export function resolve(runtime: Runtime, inFlight: InFlightRequest, now: TimeMs
  * @returns Undefined if the request must take the usual way. This function then has no effect.
  */
 export function resolveAsLeader(runtime: Runtime, inFlight: InFlightRequest): ResolvedRequest | undefined {
-  const read = inFlight.resolved === undefined ? runtime.peekRead() : undefined;
+  if (inFlight.resolved !== undefined) return undefined;
+  const read = runtime.peekRead(!isReadOperation(inFlight.received.operation));
   if (read === undefined) return undefined;
   if (read.unconfirmedTerm === undefined) return resolve(runtime, inFlight, read.now);
-  if (isReadOperation(inFlight.received.operation)) return undefined;
 
   let resolved: ResolvedRequest;
   try {
