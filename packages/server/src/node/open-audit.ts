@@ -57,7 +57,8 @@ export async function openAudit(options: {
     isReadable() ? readAuditDevices(auditState) : undefined;
   const bounds = config.auditBounds;
   const stableMs = (): number | undefined => (isReadable() ? readStableMs(state, wallMs()) : undefined);
-  const devices = await openNodeAuditDevices(config.audit, { bounds, enabled, log, wallMs, stableMs });
+  const onDeviceAdded = (): void => audit.polls.forget();
+  const devices = await openNodeAuditDevices(config.audit, { bounds, enabled, log, wallMs, stableMs, onDeviceAdded });
   const shownHeaders = (): ReturnType<typeof readAuditedHeaders> =>
     isReadable() ? readAuditedHeaders(auditState) : [];
   const audit = new RequestAuditor({ lines: devices, sealController, auditedHeaders: shownHeaders });

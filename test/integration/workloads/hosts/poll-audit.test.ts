@@ -1,12 +1,16 @@
 // What the polls of a host write to the audit log. A fleet multiplies each byte by 1,500,000 a day.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { AuditBroker } from '@lockstep/audit/audit-broker';
+import { LockstepError } from '@lockstep/contract/errors';
 import { type DeliveredService, deliveryPath, digestTrustBundle } from '@lockstep/reports/host-delivery';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import { requireStringField } from '../../../support/require-string-field.ts';
 import type { JsonFields, TestClient } from '../../../support/test-client.ts';
 import { findHost, HostMachine, prepareForServices } from './enrolled-host.fixture.ts';
 
-const node = await startTestNode();
+const node = await startTestNode({ settings: { audit_by_api: { directory: '.' } } });
 afterAll(() => node.close());
 const root = node.client;
 await prepareForServices(node);
@@ -158,4 +162,30 @@ test('a report that is stored has full lines, although the host has sent it befo
   expect([await send('2'), await send('2'), await send('3'), await send('2'), await send('2')]).toEqual([
     2, 1, 2, 2, 1,
   ]);
+});
+
+test('a host does not count as a reader of a version that is withheld for want of a request line', async () => {
+  const { host, body, poll } = await startHost('withheld');
+  const path = 'secret/data/shop/withheld/a';
+  await root.write(path, { data: { value: 'next' } });
+  const describeVersion = async (): Promise<string> =>
+    JSON.stringify((await getData(root, 'GET', `sys/access/path?path=${path}`)).current_version);
+  expect(await describeVersion()).toContain('withheld-0');
+  const failure = vi.spyOn(AuditBroker.prototype, 'record').mockRejectedValue(new LockstepError('unavailable', 'lost'));
+  const status = await host.status('POST', deliveryPath, { body }).finally(() => failure.mockRestore());
+  expect(status).toBe(503);
+  expect(await describeVersion()).toContain('withheld-0');
+  await poll();
+  expect(await describeVersion()).not.toContain('withheld-0');
+});
+
+test('a device that is enabled later gets the full lines of a known poll', async () => {
+  const { poll } = await startHost('device');
+  await poll();
+  const file = join(node.folder, 'second.log');
+  await root.write('sys/audit/second', { type: 'file', options: { file_path: file } });
+  const lineCounts = [(await poll()).lines.length, (await poll()).lines.length];
+  expect(lineCounts).toEqual([2, 1]);
+  await expect.poll(() => readFileSync(file, 'utf8')).toContain('"version":1,"held":true');
+  await root.send('DELETE', 'sys/audit/second');
 });

@@ -74,6 +74,11 @@ export class RepeatedPolls {
     await this.#flushes.get(requestId)?.();
   }
 
+  /** Gives the next poll of each ID full lines. Call it when a device opens, because that has none of the earlier ones. */
+  forget(): void {
+    this.#fullLinesMs.clear();
+  }
+
   #hasRecentFullLines(pollId: string): boolean {
     return this.#nowMs() - (this.#fullLinesMs.get(pollId) ?? -Infinity) < fullLinesIntervalMs;
   }

@@ -39,6 +39,8 @@ export interface NodeAuditDevicesOptions {
   readonly wallMs: () => number;
   /** Returns the wall clock minus the gaps of the cluster time, or undefined while the state is unreadable. */
   readonly stableMs?: () => number | undefined;
+  /** Called when a device that was enabled through the API starts to receive lines. */
+  readonly onDeviceAdded?: () => void;
 }
 
 interface EnabledDevice {
@@ -175,10 +177,10 @@ export class NodeAuditDevices {
         return known?.device === undefined ? { record, device: await this.#openEnabled(record) } : known;
       }),
     );
-    this.#all.setDevices([
-      ...this.#configured,
-      ...this.#enabled.flatMap(({ device }) => (device === undefined ? [] : [device])),
-    ]);
+    const open = this.#enabled.flatMap(({ device }) => (device === undefined ? [] : [device]));
+    const hasNewDevice = open.some((device) => !this.#all.all.includes(device));
+    this.#all.setDevices([...this.#configured, ...open]);
+    if (hasNewDevice) this.#options.onDeviceAdded?.();
     this.#reconciledRecords = records;
     const retained = new Set(this.#enabled.map(({ device }) => device));
     for (const { device } of before) if (device !== undefined && !retained.has(device)) void this.#closeDevice(device);
