@@ -284,6 +284,8 @@ const databaseOptions: RocksDatabaseOptions = {
     },
     readKey: (source, start, end) => source.toString('utf8', start, end),
   },
+  // Only range reads decode. Without a decoder, the binding allocates an `ArrayBuffer` for each value.
+  decoder: { decode: (source, options) => (options?.end === undefined ? source : copyValue(source, options.end)) },
   // Encrypted values do not compress.
   compression: 'none',
   minBlobSize: databaseBlobBytesMin,
@@ -296,6 +298,13 @@ const databaseOptions: RocksDatabaseOptions = {
   infoLogLevel: 2,
   maxLogFileSize: databaseInfoLogBytes,
 };
+
+/** Copies a value out of the buffer that the binding reuses. A value that is too large for that buffer has its own. */
+function copyValue(shared: Buffer, bytes: number): Buffer {
+  const value = Buffer.allocUnsafe(bytes);
+  shared.copy(value, 0, 0, bytes);
+  return value;
+}
 
 function getValue(source: RocksDatabase | Transaction, key: string): Uint8Array | undefined {
   if (!isStorable(key)) return undefined;

@@ -126,3 +126,16 @@ it('closes when the disk is almost full, and does not open until there is space'
   await expect(state.openView('a test')).rejects.toThrow('not enough disk space for a test');
   expect(diskBudget.reservedBytes).toBe(0);
 });
+
+it('copies values of the sizes around that of the buffer that the database reuses', async () => {
+  const { state } = await openFilled();
+  state.applyEntry(LogIndex(state.appliedIndex + 1), (writer) => {
+    // Encryption adds 73 bytes to a value.
+    for (let bytes = 65_536 - 80; bytes <= 65_536; bytes++)
+      writer.mount(MountId('kv')).put(`size-${bytes}`, Buffer.alloc(bytes, bytes));
+  });
+  await state.sync();
+  // The view decrypts each value, and compares the digest.
+  const { end } = await readFrom(await state.openView('a test'), 0);
+  expect([end.records, end.digest?.length]).toEqual([381, 32]);
+});
