@@ -80,7 +80,7 @@ export function encodeSnapshotHeader({ clusterId, applied, control, restored, di
 }
 
 /** Encodes pairs of a key and a value, which must be in byte order of their keys. */
-export function encodeSnapshotRecords(records: readonly (readonly [string, Uint8Array])[]): Buffer {
+export function encodeSnapshotRecords(records: readonly (readonly [string, Uint8Array])[]): Buffer<ArrayBuffer> {
   const data = Buffer.alloc(records.reduce((sum, record) => sum + getSnapshotRecordBytes(record), 0));
   let offset = 0;
   for (const [key, value] of records) {

@@ -15,7 +15,7 @@ export type StateViewCalls = {
     readonly runs: Uint8Array | undefined;
   }) => Promise<void>;
   readonly dropKeys: (nothing: undefined) => Promise<void>;
-  readonly read: (offset: number) => Promise<SnapshotBlock>;
+  readonly read: (offset: number, transferList?: ArrayBuffer[]) => Promise<SnapshotBlock>;
   /** Returns the result of `StateViewReader.exportRuns`. */
   readonly close: (nothing: undefined) => Promise<Uint8Array | undefined>;
 };
@@ -31,9 +31,9 @@ function createCalls(): StateViewCalls {
     },
     useKeys: async ({ keys, runs }) => reader?.useKeys(keys, runs),
     dropKeys: async () => reader?.dropKeys(),
-    read: async (offset) => {
+    read: async (offset, transferList) => {
       assert(reader !== undefined, 'a view is opened before it is read');
-      return reader.read(offset);
+      return reader.read(offset, transferList);
     },
     close: async () => {
       reader?.dropKeys();

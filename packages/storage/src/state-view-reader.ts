@@ -92,9 +92,10 @@ export class StateViewReader {
   /**
    * Returns the block that contains `offset`.
    *
+   * @param transferList - Receives the block's buffer, unless the reader keeps that.
    * @throws {LockstepError} `corrupt` if the data is corrupt, or `invalid-input` if `offset` skips unread bytes.
    */
-  read(offset: number): SnapshotBlock {
+  read(offset: number, transferList?: ArrayBuffer[]): SnapshotBlock {
     const start = this.#starts.findLast((candidate) => candidate.offset <= offset);
     if (start === undefined) return { offset: 0, data: this.#head, end: undefined };
     const isUnread = start === this.#starts.at(-1);
@@ -115,6 +116,7 @@ export class StateViewReader {
       this.#records += records.length;
       this.#starts.push({ offset: start.offset + data.length, afterKey: last[0] });
     }
+    transferList?.push(data.buffer);
     return { offset: start.offset, data, end: undefined };
   }
 

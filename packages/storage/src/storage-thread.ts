@@ -72,17 +72,20 @@ export class StorageThread<Api extends Methods<Api>> {
 
 /**
  * Serves the calls of the `StorageThread` that started this thread. Calls start in order. If they are `serial`, each
- * waits until the previous one has ended.
+ * waits until the previous one has ended. A method can add buffers of its result to `transferList`. They then move to
+ * the caller without a copy, and become empty in this thread.
  */
 export function serveCalls(
-  api: { readonly [name: string]: (argument: never) => Promise<unknown> },
+  api: { readonly [name: string]: (argument: never, transferList: ArrayBuffer[]) => Promise<unknown> },
   order: 'serial' | 'concurrent' = 'serial',
 ): void {
   const port = parentPort;
   assert(port !== null, 'this module runs only as a worker thread');
   const serve = async ({ id, name, argument }: Call): Promise<void> => {
     try {
-      port.postMessage({ id, reply: { kind: 'returned', result: await api[name]?.(argument) } }, []);
+      const transferList: ArrayBuffer[] = [];
+      const result = await api[name]?.(argument, transferList);
+      port.postMessage({ id, reply: { kind: 'returned', result } }, transferList);
     } catch (error) {
       const code = error instanceof LockstepError ? error.code : 'internal';
       port.postMessage({ id, reply: { kind: 'threw', code, message: getErrorMessage(error) } }, []);
