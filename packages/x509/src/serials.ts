@@ -2,6 +2,8 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { serialNumberTextLengthMax } from './limits.ts';
 
+const colon = 0x3a;
+
 /** Size of a serial number, the maximum in RFC 5280 §4.1.2.2. The top two bits are fixed, leaving 158 random bits. */
 const serialNumberBytes = 20;
 
@@ -23,7 +25,14 @@ export function normalizeSerial(text: string): string {
 
 /** Formats a hex serial number with colons (`01:ab:…`), as in API responses. */
 export function formatSerial(hex: string): string {
-  return hex.replace(/..(?=.)/g, '$&:');
+  // A list formats thousands of serial numbers, and a regular expression takes twice as long.
+  const text = Buffer.allocUnsafe(2 * hex.length);
+  let length = 0;
+  for (let at = 0; at < hex.length; at++) {
+    if (at > 0 && at % 2 === 0) text[length++] = colon;
+    text[length++] = hex.charCodeAt(at);
+  }
+  return text.toString('latin1', 0, length);
 }
 
 /**
