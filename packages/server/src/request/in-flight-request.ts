@@ -105,7 +105,7 @@ export class InFlightRequest {
 export interface RequestProgress {
   readonly progress?: WriteProgress | undefined;
   /** Absent if they are met. */
-  readonly prerequisites?: Prerequisites;
+  readonly waitForPrerequisites?: () => Promise<void>;
 }
 
 /** What the pipeline finds out about a request for the metrics. */

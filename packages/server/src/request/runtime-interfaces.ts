@@ -64,7 +64,8 @@ export interface LogWriter extends StateReader {
   readonly confirmRead: (deadline: number) => Promise<TimeMs>;
   /**
    * Waits for the `Prerequisites` of the request whose handler is running, if any. Code that a self-contained handler
-   * can reach must call this before it calls another system or records a transaction.
+   * can reach must call this before it calls another system or records a transaction. It also rejects if the client
+   * has disconnected, unless the request has priority or has changed something.
    */
   readonly waitForPrerequisites: () => Promise<void>;
   /**

@@ -68,6 +68,7 @@ test('lists, starts, reloads and deregisters a registered plugin', async () => {
     version: '',
     builtin: false,
     declarative: false,
+    env_set: true,
     oci: false,
   });
   expect((await node.call('GET', `${path}?version=v1.2.3`)).body['data']).toMatchObject({ version: 'v1.2.3' });

@@ -1,13 +1,12 @@
 // What the polls of a host write to the audit log. A fleet multiplies each byte by 1,500,000 a day.
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { AuditBroker } from '@lockstep/audit/audit-broker';
-import { LockstepError } from '@lockstep/contract/errors';
 import { type DeliveredService, deliveryPath, digestTrustBundle } from '@lockstep/reports/host-delivery';
-import { afterAll, expect, test, vi } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import { requireStringField } from '../../../support/require-string-field.ts';
 import type { JsonFields, TestClient } from '../../../support/test-client.ts';
+import { waitUntil } from '../../../support/wait.ts';
 import { findHost, HostMachine, prepareForServices } from './enrolled-host.fixture.ts';
 
 const node = await startTestNode({ settings: { audit_by_api: { directory: '.' } } });
@@ -171,9 +170,13 @@ test('a host does not count as a reader of a version that is withheld for want o
   const describeVersion = async (): Promise<string> =>
     JSON.stringify((await getData(root, 'GET', `sys/access/path?path=${path}`)).current_version);
   expect(await describeVersion()).toContain('withheld-0');
-  const failure = vi.spyOn(AuditBroker.prototype, 'record').mockRejectedValue(new LockstepError('unavailable', 'lost'));
-  const status = await host.status('POST', deliveryPath, { body }).finally(() => failure.mockRestore());
-  expect(status).toBe(503);
+  // The node cannot replace a folder with a new file.
+  rmSync(node.auditFile);
+  mkdirSync(node.auditFile);
+  await waitUntil(async () => (await root.status('GET', 'sys/mounts')) === 503);
+  expect(await host.status('POST', deliveryPath, { body })).toBe(503);
+  rmSync(node.auditFile, { recursive: true });
+  await waitUntil(async () => (await root.status('GET', 'sys/mounts')) === 200);
   expect(await describeVersion()).toContain('withheld-0');
   await poll();
   expect(await describeVersion()).not.toContain('withheld-0');

@@ -74,7 +74,7 @@ export class RepeatedPolls {
     await this.#flushes.get(requestId)?.();
   }
 
-  /** Gives the next poll of each ID full lines. Call it when a device opens, because that has none of the earlier ones. */
+  /** Gives the next poll of each ID full lines. Call it when a device opens, which has none of the earlier ones. */
   forget(): void {
     this.#fullLinesMs.clear();
   }

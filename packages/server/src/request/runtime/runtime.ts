@@ -291,7 +291,7 @@ export class Runtime implements Authorizer, EngineRunner {
   }
 
   async waitForPrerequisites(): Promise<void> {
-    await this.#tracking.getStore()?.request?.prerequisites?.wait();
+    await this.#tracking.getStore()?.request?.waitForPrerequisites?.();
   }
 
   /** Notes the time of a read, and evicts idle cache entries if that is due. */
@@ -451,10 +451,14 @@ export class Runtime implements Authorizer, EngineRunner {
       logPluginFailure: this.features.logPluginFailure,
       keep: this.#options.resources.forMount(options.mount.view.id),
       passwordPolicy: (name) => loadPasswordPolicy(this.state(scope.mounts.policy), name),
-      offload: (work) =>
-        work.isSlow === true || work.isIsolated === true
+      offload: async (work) => {
+        const isSlow = work.isSlow === true || work.isIsolated === true;
+        // A task that has started cannot be stopped, so only a request that can still succeed starts a long one.
+        if (isSlow || work.isShort !== true) await this.waitForPrerequisites();
+        return await (isSlow
           ? this.#runSlow(work, slowClient, signal, options.deadline)
-          : this.#options.offload.run(work, client, tenant),
+          : this.#options.offload.run(work, client, tenant));
+      },
       relayTask: this.features.worker?.createTaskRelay(options),
     };
   }
@@ -463,13 +467,11 @@ export class Runtime implements Authorizer, EngineRunner {
    * Runs a slow task and cancels it at the request's deadline. `signal` alone is not enough, because it aborts only
    * when the client disconnects.
    */
-  async #runSlow<R>(work: OffloadTask, client: string, signal: AbortSignal, deadline: number): Promise<R> {
-    // A task that has started cannot be stopped, so only a request that can still succeed may start one.
-    await this.waitForPrerequisites();
+  #runSlow<R>(work: OffloadTask, client: string, signal: AbortSignal, deadline: number): Promise<R> {
     const { offload, replicatedLog } = this.#options;
     const timeout = new AbortController();
     const canceled = AbortSignal.any([signal, timeout.signal]);
-    return await replicatedLog.waits.until<R>(
+    return replicatedLog.waits.until<R>(
       deadline,
       (resolve, reject) => void offload.runSlow<R>(work, client, canceled).then(resolve, reject),
       (_, reject) => {

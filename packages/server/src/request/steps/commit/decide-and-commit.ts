@@ -229,15 +229,19 @@ async function runHandler(
   supersedes: IdempotentOutcome['results'] | undefined,
 ): Promise<EncodedDecision | { readonly conflict: TransactionExpectation }> {
   const { route, call, reads, fields } = admitted;
-  const { noteLogin, progress } = inFlight;
+  const { noteLogin, progress, prerequisites } = inFlight;
   const key = getTurnKey(admitted.scope, admitted.token?.id);
   const turns = { key, wait: (): Promise<void> => runtime.scheduler.waitForTurn(key) };
   const handle = (): ReturnType<typeof route.handle> =>
     route.handle({ ...call, noteLogin, supersedes }, fields as never);
-  const decide = (): Promise<EncodedDecision> =>
-    runtime.trackReadsAsync(reads, () => withWorkBudget(handle, turns), inFlight);
-  const kind = isUnauthenticated(admitted) ? 'unauthenticated' : 'authenticated';
   const signal = route.isPriority ? undefined : request.signal;
+  const waitForPrerequisites = async (): Promise<void> => {
+    await prerequisites.wait();
+    if (signal?.aborted === true && !progress.hasWritten) throw createClientDisconnectedError();
+  };
+  const decide = (): Promise<EncodedDecision> =>
+    runtime.trackReadsAsync(reads, () => withWorkBudget(handle, turns), { progress, waitForPrerequisites });
+  const kind = isUnauthenticated(admitted) ? 'unauthenticated' : 'authenticated';
   try {
     return await runtime.scheduler.run(kind, getNetworkPrefix(request), signal, decide);
   } catch (error) {
