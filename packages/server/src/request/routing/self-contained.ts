@@ -2,7 +2,7 @@ import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/record
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../api-request.ts';
 import type { Resolution } from '../resolution.ts';
-import type { StateReader } from '../runtime-interfaces.ts';
+import type { MountRouter } from '../runtime-interfaces.ts';
 
 /**
  * Reports whether a request's handler may run before its `Prerequisites` are met. Such a handler uses neither the
@@ -10,10 +10,12 @@ import type { StateReader } from '../runtime-interfaces.ts';
  * can still reach another system, such as a signature with an external key, wait for the prerequisites themselves.
  */
 export function isSelfContained(
-  runtime: Pick<StateReader, 'state'>,
+  runtime: Pick<MountRouter, 'state' | 'features'>,
   { wrapTtl, isProbe }: Pick<ApiRequest, 'wrapTtl' | 'isProbe'>,
   resolution: Resolution,
 ): boolean {
+  // A handler that blocks or ends a worker would keep its request line from reaching the main thread.
+  if (runtime.features.worker !== undefined) return false;
   // Wrapping stores the reply in a transaction of its own.
   if (resolution.kind !== 'route' || wrapTtl !== undefined || isProbe === true) return false;
   const { engine } = resolution.mount;
