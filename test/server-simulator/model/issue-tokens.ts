@@ -144,6 +144,14 @@ export function logIn(model: Model, tenant: Tenant): Promise<Token> {
   });
 }
 
+/** A restore revokes a token that is refused because the entity of an ancestor in another namespace is disabled. */
+function mayBeRefusedAtRestore(ancestor: Token | undefined, tenant: Tenant, sinceMs: number): boolean {
+  if (ancestor === undefined) return false;
+  const listRestores = () => ancestor.tenant.entity.listRestoresFrom(({ disabled }) => disabled, sinceMs);
+  if (ancestor.hasEntity && ancestor.tenant !== tenant && listRestores().length > 0) return true;
+  return mayBeRefusedAtRestore(ancestor.parent, tenant, sinceMs);
+}
+
 /** @param predict - Returns the token's terms, or why the request must be refused. */
 async function issue(
   model: Model,
@@ -198,6 +206,7 @@ async function issue(
     parent: parent?.validity,
     owners: [tenant, mount],
     mayEndEarly,
+    mayBeWithdrawn: () => mayBeRefusedAtRestore(parent, tenant, response.sentMs),
   };
   const hasEntity = issuer === tenant.issuers.login || (parent?.tenant === tenant && parent.hasEntity === true);
   const validity = new Validity(model.world, terms.type, limits, response);
