@@ -11,7 +11,7 @@ import { writeApiFiles } from './generate-api.ts';
 import { loadProtos, listProtoFiles } from './proto-lock.ts';
 import { getSpecifier, lineWidth, repositoryRoot } from './source-tree.ts';
 
-/** Maps each supported protobuf scalar type to [suffix of its methods in `wire.ts`, TypeScript type, default value]. */
+/** Maps each supported protobuf scalar type to [suffix of its reader and writer, TypeScript type, default value]. */
 const scalars: { readonly [type: string]: readonly [string, string, string] } = {
   bool: ['Bool', 'boolean', 'false'],
   bytes: ['Bytes', 'Uint8Array', 'wire.noBytes'],
