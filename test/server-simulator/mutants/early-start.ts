@@ -35,7 +35,7 @@ export const mutants: readonly MutantRow[] = [
     'unconfirmed-external-call',
     'early-start@three-nodes',
     'stale-leader/external-call',
-    ['/routing/self-contained.ts', 'engine.isWorkerSafe === true', 'true'],
+    ['/routing/local-routes.ts', 'engine.isWorkerSafe === true', 'true'],
     // The handler still waits for its request line.
     ['/request/handle-request.ts', 'if (!startsEarly) await prerequisites.wait();', 'await prerequisites.requestLine;'],
   ],

@@ -1,7 +1,7 @@
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import type { ApiRequest, ApiResponse } from './api-request.ts';
 import { InFlightRequest, type RequestMeasurements } from './in-flight-request.ts';
-import { isSelfContained } from './routing/self-contained.ts';
+import { mayStartEarly } from './routing/local-routes.ts';
 import type { Runtime } from './runtime/runtime.ts';
 import { resolve, resolveAsLeader } from './steps/1-resolve.ts';
 import { limitAndForward } from './steps/2-limit.ts';
@@ -50,10 +50,10 @@ export async function handleRequest(
       const admission = admit(runtime, resolved);
       const admitted = admission instanceof Promise ? await admission : admission;
       inFlight.noteAdmitted(admitted);
-      // Only a self-contained handler runs before the request's audit line is written. Its turn precedes that write, so
+      // Only a state-only handler runs before the request's audit line is written. Its turn precedes that write, so
       // both lines of a quick request share it. Refuses with `unavailable` if the write fails.
       // An admission that has waited may have found another route.
-      const startsEarly = admission === admitted && isSelfContained(runtime, resolved.request, resolved.resolution);
+      const startsEarly = admission === admitted && mayStartEarly(runtime, resolved.request, resolved.resolution);
       if (startsEarly) runtime.scheduler.scheduleTurn();
       if (prerequisites.requestLine === undefined) prerequisites.noteRequestLine(resolved.audited.writeRequest());
       if (!startsEarly) await prerequisites.wait();

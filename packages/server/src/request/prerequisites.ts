@@ -18,7 +18,7 @@ export class LeadershipEndedError extends LockstepError {
  * The two things that must precede any effect or response of a request: its request line is in the audit log, and the
  * state on which it was decided includes every write that was acknowledged before it arrived.
  *
- * Most requests wait for both before their handler runs. A self-contained handler starts earlier, and whatever follows
+ * Most requests wait for both before their handler runs. A state-only handler starts earlier, and whatever follows
  * from it waits here instead. See docs/design/early-start.md.
  */
 export class Prerequisites {

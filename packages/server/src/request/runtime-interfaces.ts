@@ -63,7 +63,7 @@ export interface LogWriter extends StateReader {
    */
   readonly confirmRead: (deadline: number) => Promise<TimeMs>;
   /**
-   * Waits for the `Prerequisites` of the request whose handler is running, if any. Code that a self-contained handler
+   * Waits for the `Prerequisites` of the request whose handler is running, if any. Code that a state-only handler
    * can reach must call this before it calls another system or records a transaction. It also rejects if the client
    * has disconnected, unless the request has priority or has changed something.
    */

@@ -1,12 +1,11 @@
 import { getTokenNamespace } from '@lockstep/auth/token/lookup';
-import type { Engine, EngineRoute } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
-import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
-import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
+import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { findValidToken } from '../../request/authorize/authenticate.ts';
 import type { MountRouter, TokenVerifier } from '../../request/runtime-interfaces.ts';
+import { isMigrating, isWorkerRoute } from '../../request/routing/local-routes.ts';
 import { findMountedEngine } from '../../request/routing/resolve-mount.ts';
 import type { Resolution } from '../../request/resolution.ts';
 
@@ -20,15 +19,9 @@ export function canRunInWorker(
   if (resolution.kind !== 'route') return false;
   const { mount, route } = resolution;
   if (!isWorkerRoute(mount.engine, route) || (token === undefined && !route.isPublic)) return false;
-  // During a migration, any path or token may belong to the source Vault.
-  if (readSourceVaultConfig(runtime.state(clusterMounts.forwarding)) !== undefined) return false;
+  if (isMigrating(runtime)) return false;
   const isRenewal = mount.engine === runtime.tokenEngine && route.path === 'renew-self';
   return !isRenewal || (token !== undefined && canRenewInWorker(runtime, token, nowMs));
-}
-
-export function isWorkerRoute(engine: Engine, { path, isPublic, needsMainThread }: EngineRoute): boolean {
-  if (needsMainThread) return false;
-  return isPublic ? path === 'login' && engine.workerSafeLogin !== undefined : engine.isWorkerSafe === true;
 }
 
 export function createMountChangedError(): LockstepError {

@@ -17,7 +17,8 @@ import { RequestAuditor } from '../../request/audit/request-auditor.ts';
 import type { UseQueue } from '../../request/inventory/use-queue.ts';
 import { nodeRoutes } from '../routes/node-routes.ts';
 import type { MainThreadClient } from './main-thread-client.ts';
-import { canRunInWorker, createMountChangedError, isWorkerRoute } from './worker-routes.ts';
+import { isWorkerRoute } from '../../request/routing/local-routes.ts';
+import { canRunInWorker, createMountChangedError } from './worker-routes.ts';
 import type { TurnScheduler } from '../../request/overload/turn-scheduler.ts';
 
 /**

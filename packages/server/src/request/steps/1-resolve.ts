@@ -5,7 +5,7 @@ import type { InFlightRequest, ResolvedRequest } from '../in-flight-request.ts';
 import { resolveRequest, resolveRoute } from '../routing/resolve-request.ts';
 import { createRoleQuotaCharger } from '../quotas/charge-quota.ts';
 import { LeadershipEndedError } from '../prerequisites.ts';
-import { isSelfContained } from '../routing/self-contained.ts';
+import { mayStartEarly } from '../routing/local-routes.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 
 /**
@@ -30,7 +30,7 @@ export function resolve(runtime: Runtime, inFlight: InFlightRequest, now: TimeMs
 
 /**
  * Runs step 1 without waiting for `confirmRead`, if the request may. The only voter needs no confirmation. Any other
- * leader starts a self-contained write at once, because the commit of its transaction confirms the state.
+ * leader starts a state-only write at once, because the commit of its transaction confirms the state.
  *
  * @returns Undefined if the request must take the usual way. This function then has no effect.
  */
@@ -47,7 +47,7 @@ export function resolveAsLeader(runtime: Runtime, inFlight: InFlightRequest): Re
     if (error instanceof LockstepError) return undefined;
     throw error;
   }
-  if (!isSelfContained(runtime, resolved.request, resolved.resolution)) return undefined;
+  if (!mayStartEarly(runtime, resolved.request, resolved.resolution)) return undefined;
   inFlight.trace?.endStep('confirm-read');
   inFlight.prerequisites.noteUnconfirmed(read.unconfirmedTerm);
   inFlight.noteResolved(resolved);

@@ -1,3 +1,4 @@
+import type { Engine, EngineRoute } from '@lockstep/contract/engine';
 import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../api-request.ts';
@@ -9,7 +10,7 @@ import type { MountRouter } from '../runtime-interfaces.ts';
  * network nor anything that the node holds in memory, which is what `isWorkerSafe` declares. The calls with which it
  * can still reach another system, such as a signature with an external key, wait for the prerequisites themselves.
  */
-export function isSelfContained(
+export function mayStartEarly(
   runtime: Pick<MountRouter, 'state' | 'features'>,
   { wrapTtl, isProbe }: Pick<ApiRequest, 'wrapTtl' | 'isProbe'>,
   resolution: Resolution,
@@ -19,11 +20,18 @@ export function isSelfContained(
   // Wrapping stores the reply in a transaction of its own.
   if (resolution.kind !== 'route' || wrapTtl !== undefined || isProbe === true) return false;
   const { engine } = resolution.mount;
-  const { needsMainThread, isPublic, path } = resolution.route;
+  if (!isWorkerRoute(engine, resolution.route)) return false;
+  if (resolution.route.isPublic && engine.workerSafeLogin?.mainThreadTasks.length !== 0) return false;
+  return !isMigrating(runtime);
+}
+
+/** Reports whether a route's handler may run in a request worker. */
+export function isWorkerRoute(engine: Engine, { path, isPublic, needsMainThread }: EngineRoute): boolean {
   if (needsMainThread) return false;
-  const isLocal = isPublic
-    ? path === 'login' && engine.workerSafeLogin?.mainThreadTasks.length === 0
-    : engine.isWorkerSafe === true;
-  // During a migration, any path or token may belong to the source Vault.
-  return isLocal && readSourceVaultConfig(runtime.state(clusterMounts.forwarding)) === undefined;
+  return isPublic ? path === 'login' && engine.workerSafeLogin !== undefined : engine.isWorkerSafe === true;
+}
+
+/** During a migration, any path or token may belong to the source Vault. */
+export function isMigrating(runtime: Pick<MountRouter, 'state'>): boolean {
+  return readSourceVaultConfig(runtime.state(clusterMounts.forwarding)) !== undefined;
 }
