@@ -276,6 +276,11 @@ export const commandGroups: readonly CommandGroup[] = [
     load: async ({ connect }) => (await import('./access/reports/access.ts')).buildAccessCommand(connect),
   },
   {
+    summaries: { team: 'manage a team, with its people and environments' },
+    section: 'access',
+    load: async ({ connect }) => (await import('./access/team/team.ts')).buildTeamCommand(connect),
+  },
+  {
     summaries: { user: 'invite, list and remove people, or change and reset passwords' },
     section: 'access',
     load: async ({ connect }) => (await import('./access/user/user.ts')).buildUserCommand(connect),

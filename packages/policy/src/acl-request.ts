@@ -11,6 +11,8 @@ export interface AclRequestInput {
   readonly pathParameters?: { readonly [name: string]: string };
   /** True if the request stands for any parameters, and so violates every constraint on them. */
   readonly hasUnknownParameters?: boolean;
+  /** True to ask whether the policies would allow the request without those of teams. */
+  readonly excludesTeams?: boolean;
   /** Requested wrapping TTL, or undefined if the response is not wrapped. */
   readonly wrapSeconds: number | undefined;
 }

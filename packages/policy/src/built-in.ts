@@ -87,3 +87,10 @@ path "identity/oidc/provider/+/authorize" {
   capabilities = ["read", "update"]
 }
 `;
+
+/**
+ * The first line of a policy that the server derives from a team. The text marks such a policy and its name does not,
+ * because an ordinary policy may also have a name below `team/`.
+ */
+export const teamPolicyHeader =
+  '# Derived from a team. These rules only add to those of other policies, and override no deny.\n';

@@ -12,6 +12,7 @@ import { policyBytesMax, rulePathLengthMax, ruleOverheadBytes } from './limits.t
 import { parsePathPattern, type Permissions, type Rule } from './rule.ts';
 import { parsePermissions } from './rule-body.ts';
 import { estimateConstraintOverheadBytes, estimateRuleOverheadBytes } from './acl-size.ts';
+import { teamPolicyHeader } from './built-in.ts';
 
 /**
  * Maximum number of path segments in a policy, summed over its rules that use the `+` wildcard. Matching one request
@@ -23,6 +24,8 @@ export const wildcardPathSegmentsPerPolicyMax = 16_384;
 export interface CompiledPolicy {
   /** True only for the built-in `root` policy, which allows everything. */
   readonly isRoot: boolean;
+  /** True if the text starts with {@link teamPolicyHeader}. */
+  readonly isOfTeam?: boolean;
   readonly rules: readonly Rule[];
   /** Rules whose paths contain identity templates. */
   readonly templates: readonly TemplateRule[];
@@ -91,7 +94,14 @@ export function compilePolicy(
       `policy: the paths with "+" have ${segments} segments together, but may have at most ${wildcardPathSegmentsPerPolicyMax}`,
     );
   const size = Buffer.byteLength(text) + estimateOverheadBytes(rules, templates);
-  return { isRoot: false, rules, templates, literalWildcardRules, size };
+  return {
+    isRoot: false,
+    ...(text.startsWith(teamPolicyHeader) && { isOfTeam: true }),
+    rules,
+    templates,
+    literalWildcardRules,
+    size,
+  };
 }
 
 /** Returns the bytes that a policy's rules count toward `aclSizeMax`, beyond the policy's text. */

@@ -1,4 +1,4 @@
-import type { Acl } from './acl.ts';
+import type { Acl } from './acl-interface.ts';
 import { mergePermissions, parsePathPattern, type Rule } from './rule.ts';
 
 /** The ACL that one namespace's policies give a caller. Its paths are relative to that namespace. */

@@ -66,6 +66,27 @@ const ownerFacts: readonly ServiceFact[] = [
   { type: 'ownerDeleted', name: 'gone' },
 ];
 
+const environment = {
+  name: 'staging',
+  isOpen: true,
+  placesJson: '[{"hosts":"web"}]',
+  policies: ['mail'],
+  tokenBoundCidrs: ['127.0.0.0/8'],
+  tokenMaxTtlSeconds: 600,
+};
+
+const teamFacts: readonly ServiceFact[] = [
+  ...['kept', 'gone'].map(
+    (name): ServiceFact => ({
+      type: 'teamWritten',
+      name,
+      environments: [{ ...environment, adoptedServices: [name] }],
+      version: 2,
+    }),
+  ),
+  { type: 'teamDeleted', name: 'gone' },
+];
+
 export const serviceCertificateFacts: readonly PkiFact[] = [
   { type: 'certificateRetained', serial: '5e', untilMs: 4_000_000_000_000 },
   { type: 'certificateDeleted', serial: '5e' },
@@ -84,7 +105,7 @@ export const fieldLossFacts: { readonly [path: string]: Uint8Array } = {
 };
 
 /** Every fact about services. They are built directly, because a recording has no leader jobs. */
-export const serviceScenarioFacts: readonly FactRecord[] = [...facts, ...ownerFacts].map((fact) => ({
+export const serviceScenarioFacts: readonly FactRecord[] = [...facts, ...ownerFacts, ...teamFacts].map((fact) => ({
   mount: rootNamespaceMounts.service,
   factVersion: newestFactVersion,
   fact: serviceFacts.encode(fact),

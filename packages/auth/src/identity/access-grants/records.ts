@@ -42,3 +42,6 @@ export function listAccessRequestIds(state: PointReader, entityId: string): read
 /** Reports whether a request is an emergency that nobody has approved or denied. */
 export const needsReview = (request: AccessRequest | undefined): boolean =>
   request?.isEmergency === true && request.reviewerName === '';
+
+/** The `loginMount` of an access rule that accepts the parties however they have logged in. Since fact version 15. */
+export const anyLoginMount = '*';

@@ -15,6 +15,7 @@ import {
 import { ConfigFolder, secretsFolder } from './config-folder.ts';
 import { removeUser } from './remove-user.ts';
 import { buildClusterFiles, buildMountFiles, buildTeamFile, buildUserFiles, type TeamAnswers } from './templates.ts';
+import { defaultTrustDomain } from './service-mounts.ts';
 
 interface FolderOption {
   readonly folder: string;
@@ -46,7 +47,7 @@ export function buildStartingFileCommands(terminal: Terminal): readonly Command[
     .option(
       '--trust-domain <name>',
       "the domain of the services' SPIFFE IDs; it cannot change later",
-      'lockstep.internal',
+      defaultTrustDomain,
     )
     .option('--team <name>', 'also add this team')
     .action((options: NewOptions) => writeStartingFiles(terminal, options));

@@ -4,6 +4,7 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { shell } from '@lockstep/contract/command-line';
 import { stringify } from 'yaml';
 import { type NewFile, secretsFolder } from './config-folder.ts';
+import { describeServiceMounts } from './service-mounts.ts';
 
 export interface ClusterAnswers {
   /** Host names by node name. */
@@ -71,20 +72,7 @@ identity:
  * Returns no file if none is left.
  */
 export function buildMountFiles(trustDomain: string, declared: ReadonlySet<string>): readonly NewFile[] {
-  const sections = {
-    mounts: { secret: { type: 'kv-v2' }, spiffe: { type: 'spiffe' } },
-    auth: {
-      userpass: { type: 'userpass', config: { listing_visibility: 'unauth' } },
-      approle: { type: 'approle' },
-      spiffe: { type: 'spiffe' },
-    },
-    objects: {
-      // Each login of a service on a host signs a JWT, and ES256 is cheaper than the default.
-      'spiffe/config': { trust_domain: trustDomain, jwt_signing_algorithm: 'ES256' },
-      'auth/spiffe/config': { trust_domain: trustDomain, profile: 'local', mount: 'spiffe', audience: 'lockstep' },
-    },
-  };
-  const lines = Object.entries(sections).flatMap(([section, entries]) => {
+  const lines = Object.entries(describeServiceMounts(trustDomain)).flatMap(([section, entries]) => {
     const missing = Object.entries<JsonObject>(entries)
       .filter(([name]) => !declared.has(section === 'objects' ? name : `sys/${section}/${name}`))
       .map(([name, fields]) => `  ${name}: ${inline(fields)}`);

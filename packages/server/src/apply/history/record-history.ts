@@ -1,6 +1,6 @@
 // Derives the history of objects from the keys that a transaction writes, so that no route or job can omit it.
 // Changing what is recorded changes the state: it needs a new fact version.
-import { accessRulePrefix } from '@lockstep/auth/identity/access-grants/records';
+import { accessRulePrefix, anyLoginMount } from '@lockstep/auth/identity/access-grants/records';
 import { type AccessRuleEntry, accessRuleCodec, type Group, groupCodec } from '@lockstep/auth/identity/facts.generated';
 import { groupPrefix, groupStorageKey, membersPrefix } from '@lockstep/auth/identity/keys';
 import { getMountNamespace, type MountId } from '@lockstep/contract/ids';
@@ -144,10 +144,12 @@ function describeRuleChange(
     approvers: listNames(rule.approvers),
     emergency: listNames(rule.emergency),
     auth_mount:
-      findMountById(writer.mount(getSiblingMounts(mount).system), rule.loginMount)?.view.path.slice(
-        'auth/'.length,
-        -1,
-      ) ?? '',
+      rule.loginMount === anyLoginMount
+        ? anyLoginMount
+        : (findMountById(writer.mount(getSiblingMounts(mount).system), rule.loginMount)?.view.path.slice(
+            'auth/'.length,
+            -1,
+          ) ?? ''),
     max_ttl: rule.maxTtlSeconds,
   };
   return listPathChanges(oldPaths, listPaths(after), { content: Buffer.from(JSON.stringify(data)) });

@@ -1,6 +1,7 @@
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import { defineEngine, type Engine } from '@lockstep/contract/engine';
 import type { WritableState } from '@lockstep/contract/state';
+import { getTeamGroupName } from '@lockstep/service/team-names';
 import {
   hostGroupCodec,
   ownerRecordCodec,
@@ -9,8 +10,11 @@ import {
   type ServiceFact,
   serviceFacts,
   serviceRecordCodec,
+  type TeamRecord,
+  teamRecordCodec,
 } from './facts.generated.ts';
 import {
+  adoptedServicePrefix,
   consumersPrefix,
   readConsumerNames,
   findOwnerRecordByGroup,
@@ -23,6 +27,8 @@ import {
   rolloutPrefix,
   serviceCountKey,
   servicePrefix,
+  readTeam,
+  teamPrefix,
 } from './records.ts';
 
 /** Applies the facts of a service mount. `features/workloads/services` has the routes. */
@@ -61,6 +67,10 @@ function applyServiceFact(state: WritableState, fact: ServiceFact): void {
       return state.put(ownerPrefix + fact.name, ownerRecordCodec.encode(fact));
     case 'ownerDeleted':
       return deleteOwner(state, fact.name);
+    case 'teamWritten':
+      return setTeam(state, fact.name, fact);
+    case 'teamDeleted':
+      return setTeam(state, fact.name, undefined);
     default:
       return fact satisfies never;
   }
@@ -90,4 +100,14 @@ function setService(state: WritableState, name: string, record: Uint8Array | und
   if (added !== 0) state.put(serviceCountKey, encodeCounter(readCounter(state.get(serviceCountKey)) + added));
   if (record === undefined) state.delete(key);
   else state.put(key, record);
+}
+
+function setTeam(state: WritableState, name: string, team: TeamRecord | undefined): void {
+  for (const { adoptedServices } of readTeam(state, name)?.environments ?? [])
+    for (const service of adoptedServices) state.delete(adoptedServicePrefix + service);
+  if (team === undefined) return state.delete(teamPrefix + name);
+  for (const environment of team.environments)
+    for (const service of environment.adoptedServices)
+      state.put(adoptedServicePrefix + service, Buffer.from(getTeamGroupName(name, environment.name)));
+  state.put(teamPrefix + name, teamRecordCodec.encode(team));
 }

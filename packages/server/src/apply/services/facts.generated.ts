@@ -522,6 +522,103 @@ export const rolloutProgressCodec: wire.MessageCodec<RolloutProgress> = /* @__PU
   },
 );
 
+export interface TeamEnvironment {
+  readonly name: string;
+  readonly isOpen: boolean;
+  /** As in an owner record. Empty for the environment's own host groups. */
+  readonly placesJson: string;
+  /** The policies whose paths the services may use, in addition to the environment's own, sorted. */
+  readonly policies: readonly string[];
+  readonly tokenBoundCidrs: readonly string[];
+  readonly tokenMaxTtlSeconds: number;
+  /** The services that belong to the environment, although their names do not start with its name, sorted. */
+  readonly adoptedServices: readonly string[];
+}
+export const teamEnvironmentCodec: wire.MessageCodec<TeamEnvironment> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TeamEnvironment> = {
+      name: '',
+      isOpen: false,
+      placesJson: '',
+      policies: [],
+      tokenBoundCidrs: [],
+      tokenMaxTtlSeconds: 0,
+      adoptedServices: [],
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: value.isOpen = reader.readBool(); break;
+        case 3: value.placesJson = reader.readText(); break;
+        case 4: reader.readRepeatedText(value.policies); break;
+        case 5: reader.readRepeatedText(value.tokenBoundCidrs); break;
+        case 6: value.tokenMaxTtlSeconds = reader.readUint(); break;
+        case 7: reader.readRepeatedText(value.adoptedServices); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeBool(2, value.isOpen);
+    writer.writeText(3, value.placesJson);
+    writer.writeRepeatedText(4, value.policies);
+    writer.writeRepeatedText(5, value.tokenBoundCidrs);
+    writer.writeUint(6, value.tokenMaxTtlSeconds);
+    writer.writeRepeatedText(7, value.adoptedServices);
+  },
+);
+
+/** A team, without its people, who are the members of its groups. Used both in the log and in the state. */
+export interface TeamRecord {
+  readonly name: string;
+  /** In the order in which they were written. */
+  readonly environments: readonly TeamEnvironment[];
+  readonly version: number;
+}
+export const teamRecordCodec: wire.MessageCodec<TeamRecord> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TeamRecord> = {
+      name: '',
+      environments: [],
+      version: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        case 2: reader.readRepeatedMessage(value.environments, teamEnvironmentCodec); break;
+        case 3: value.version = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+    writer.writeRepeatedMessage(2, value.environments, teamEnvironmentCodec);
+    writer.writeUint(3, value.version);
+  },
+);
+
+export interface TeamDeleted {
+  readonly name: string;
+}
+export const teamDeletedCodec: wire.MessageCodec<TeamDeleted> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TeamDeleted> = {
+      name: '',
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.name = reader.readText(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.name);
+  },
+);
+
 export type ServiceFact =
   | ({ readonly type: 'serviceWritten' } & ServiceRecord)
   | ({ readonly type: 'serviceDeleted' } & ServiceDeleted)
@@ -530,7 +627,10 @@ export type ServiceFact =
   | ({ readonly type: 'ownerWritten' } & OwnerRecord)
   | ({ readonly type: 'ownerDeleted' } & OwnerDeleted)
   | ({ readonly type: 'revisionsWritten' } & ServiceRevisions)
-  | ({ readonly type: 'rolloutProgressed' } & RolloutProgress);
+  | ({ readonly type: 'rolloutProgressed' } & RolloutProgress)
+  /** Since fact version 15. */
+  | ({ readonly type: 'teamWritten' } & TeamRecord)
+  | ({ readonly type: 'teamDeleted' } & TeamDeleted);
 export const serviceFacts: wire.Codec<ServiceFact> = /* @__PURE__ */ wire.createFactCodec({
   serviceWritten: [1, serviceRecordCodec],
   serviceDeleted: [2, serviceDeletedCodec],
@@ -540,4 +640,6 @@ export const serviceFacts: wire.Codec<ServiceFact> = /* @__PURE__ */ wire.create
   ownerDeleted: [9, ownerDeletedCodec],
   revisionsWritten: [40, serviceRevisionsCodec],
   rolloutProgressed: [41, rolloutProgressCodec],
+  teamWritten: [42, teamRecordCodec],
+  teamDeleted: [43, teamDeletedCodec],
 });

@@ -12,6 +12,8 @@ import {
   serviceRevisionsCodec,
   type ServiceRecord,
   serviceRecordCodec,
+  type TeamRecord,
+  teamRecordCodec,
 } from './facts.generated.ts';
 
 type Reader = Pick<ReadableState, 'get'>;
@@ -26,7 +28,11 @@ export const rolloutPrefix = 'rollout/';
 export const ownerPrefix = 'owner/';
 /** Prefix of the index that maps a group's ID to the name of its latest owner record. */
 export const ownerByGroupPrefix = 'owner-by-group/';
+export const teamPrefix = 'team/';
+/** Prefix of the index from the name of an adopted service to the full name of its environment. */
+export const adoptedServicePrefix = 'adopted/';
 
+const decodeTeam = memoizeParser(teamRecordCodec.decode);
 const decodeService = memoizeParser(serviceRecordCodec.decode);
 const decodeNames = memoizeParser((bytes) => Buffer.from(bytes).toString().split(' '));
 const decodeHostGroup = memoizeParser(hostGroupCodec.decode);
@@ -69,4 +75,15 @@ export function readOwnerRecord(state: Reader, name: string): OwnerRecord | unde
 export function findOwnerRecordByGroup(state: Reader, groupId: string): OwnerRecord | undefined {
   const name = state.get(ownerByGroupPrefix + groupId);
   return name === undefined ? undefined : readOwnerRecord(state, Buffer.from(name).toString());
+}
+
+export function readTeam(state: Reader, name: string): TeamRecord | undefined {
+  const stored = state.get(teamPrefix + name);
+  return stored === undefined ? undefined : decodeTeam(stored);
+}
+
+/** Returns the full name of the environment that has adopted a service, such as `shop-staging`. */
+export function findAdoptingEnvironment(state: Reader, service: string): string | undefined {
+  const stored = state.get(adoptedServicePrefix + service);
+  return stored && Buffer.from(stored).toString();
 }

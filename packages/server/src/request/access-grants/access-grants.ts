@@ -12,6 +12,7 @@
 // The reads and the expiry become expectations, so no write commits after the end. An access grant that expires within
 // a delayed clock step does not apply. `resolvePermissions` ignores access grants unless its caller supplies them.
 import {
+  anyLoginMount,
   openAccessRequestPrefix,
   readAccessRequest,
   readAccessRule,
@@ -71,7 +72,7 @@ export function findEndReason(
   if (entity?.mergedIds.length !== request.mergedCount) return 'the requester was merged or deleted';
   const rule = readAccessRule(state, request.groupId);
   const table = readMountTable(getRoutingState(runtime, mounts));
-  if (rule === undefined || table.byId.get(rule.loginMount)?.isClosing !== false)
+  if (rule === undefined || (rule.loginMount !== anyLoginMount && table.byId.get(rule.loginMount)?.isClosing !== false))
     return 'the rule or its auth mount was deleted';
   const entries = [...rule.requesters, ...rule.emergency].filter(({ id }) => request.entryIds.includes(id));
   const isEnabled = (accessor = ''): boolean => table.mounts.some((one) => one.accessor === accessor && !one.isClosing);

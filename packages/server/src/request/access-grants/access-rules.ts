@@ -1,4 +1,4 @@
-import { accessRulePrefix, readAccessRule } from '@lockstep/auth/identity/access-grants/records';
+import { accessRulePrefix, anyLoginMount, readAccessRule } from '@lockstep/auth/identity/access-grants/records';
 import type { AccessRule, Group } from '@lockstep/auth/identity/facts.generated';
 import { readGroup } from '@lockstep/auth/identity/read-identity';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
@@ -21,7 +21,8 @@ export async function* scanAccessRules(
   }
 }
 
-/** Returns a name such as `oidc`, or undefined if the rule's auth mount has been disabled. */
+/** Returns a name such as `oidc`, or `*`, or undefined if the rule's auth mount has been disabled. */
 export function findAuthMountName(runtime: StateReader, { mounts }: Scope, rule: AccessRule): string | undefined {
+  if (rule.loginMount === anyLoginMount) return anyLoginMount;
   return readMountTable(getRoutingState(runtime, mounts)).byId.get(rule.loginMount)?.path.slice('auth/'.length, -1);
 }

@@ -23,7 +23,8 @@
 // - Tests: `test/integration/access/access-grants`.
 // - Guide: docs/access/temporary-access.md and docs/reference/temporary-access.md.
 import { type IdentityFact, identityFacts } from '@lockstep/auth/identity/facts.generated';
-import { defineRoutes } from '@lockstep/contract/built-in-route';
+import { applyIdentityFact } from '@lockstep/auth/identity/apply';
+import { defineEngine } from '@lockstep/contract/engine';
 import type { Feature } from '../../feature.ts';
 import { createAccessGrantTasks } from './leader-tasks.ts';
 import { createRequestRoutes } from './request-routes.ts';
@@ -37,10 +38,12 @@ export const accessGrantsFeature: Feature = {
     { mount: 'token', afterRestore: 'reverted', afterPromotion: 'ignored', afterNamespaceDeletion: 'kept' },
   ],
   routes: ({ runtime }) => {
-    const engine = defineRoutes<IdentityFact>({
+    const engine = defineEngine<IdentityFact>({
       kind: 'access-grants',
       description: 'temporary access',
       facts: identityFacts,
+      // A team's write applies the facts of its access rules to an overlay.
+      apply: applyIdentityFact,
       plainAuditFields: ['id', 'group', 'reason', 'state'],
       // A promotion ends every request, so the standby region need not confirm an end.
       standby: { ordinaryWrites: ['access-requests*'] },

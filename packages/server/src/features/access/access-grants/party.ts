@@ -1,5 +1,5 @@
 // Who may request, approve and end. The rule authorizes a party, so it needs no policy.
-import { readAccessRule } from '@lockstep/auth/identity/access-grants/records';
+import { anyLoginMount, readAccessRule } from '@lockstep/auth/identity/access-grants/records';
 import type { AccessRequest, AccessRule, AccessRuleEntry } from '@lockstep/auth/identity/facts.generated';
 import { type Identity, readEntity } from '@lockstep/auth/identity/read-identity';
 import { getTokenLinks, toLinkedEntities } from '@lockstep/auth/token/links';
@@ -65,7 +65,7 @@ export function listSatisfiedEntries({ groupIds }: Party, entries: readonly Acce
 
 /** Returns why a party's login does not satisfy a rule, if it does not. */
 export function findLoginObstacle({ runtime, call, loginMount }: Party, rule: AccessRule): string | undefined {
-  if (loginMount === rule.loginMount) return undefined;
+  if (rule.loginMount === loginMount || rule.loginMount === anyLoginMount) return undefined;
   const name = findAuthMountName(runtime, getCallScope(call), rule);
   return name === undefined
     ? "the rule's auth mount is disabled; ask an administrator to write the rule again"

@@ -1,5 +1,5 @@
 // The routes under `sys/access-rules`.
-import { readAccessRule } from '@lockstep/auth/identity/access-grants/records';
+import { anyLoginMount, readAccessRule } from '@lockstep/auth/identity/access-grants/records';
 import type { AccessRule, AccessRuleEntry, IdentityFact } from '@lockstep/auth/identity/facts.generated';
 import { findGroupByName, readGroup } from '@lockstep/auth/identity/read-identity';
 import { lowerCaseField } from '@lockstep/contract/canonical';
@@ -13,6 +13,8 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { getCallScope, getRoutingState } from '../../../request/scope.ts';
 import { findAuthMountName, scanAccessRules } from '../../../request/access-grants/access-rules.ts';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import { teamsFactVersion } from '@lockstep/service/team-names';
 
 /** Maximum `max_ttl` of a rule. Longer access should be a standing membership, which a cluster file shows. */
 const ttlSecondsMax = 30 * 86_400;
@@ -32,7 +34,7 @@ const writeFields = {
     approvers: groupsField("Groups whose members may approve others' requests and review emergencies"),
     emergency: groupsField('Groups whose members may take the access without an approval'),
     auth_mount: textField({
-      description: 'Auth mount at which both parties must log in, such as oidc',
+      description: 'Auth mount at which both parties must log in, such as oidc, or * for any',
       required: true,
     }),
     max_ttl: durationField({ description: 'Longest duration of the access', default: 3_600 }),
@@ -113,8 +115,10 @@ function writeRule(runtime: StateReader, call: Call, fields: FieldValues<typeof 
   if (fields.max_ttl < 1 || fields.max_ttl > ttlSecondsMax)
     throw fieldError('max_ttl', `must be between 1s and ${formatGoDuration(ttlSecondsMax)}`);
   const { byPath } = readMountTable(getRoutingState(runtime, getCallScope(call).mounts));
-  const mount = byPath.get(`auth/${fields.auth_mount}/`);
-  if (mount === undefined)
+  const acceptsAny = fields.auth_mount === anyLoginMount;
+  if (acceptsAny) requireFactVersion(call, teamsFactVersion, 'an access rule for any login method');
+  const loginMount = acceptsAny ? anyLoginMount : byPath.get(`auth/${fields.auth_mount}/`)?.id;
+  if (loginMount === undefined)
     throw fieldError(
       'auth_mount',
       'must be an enabled login method, without auth/ or a final slash; see lockstep auth list',
@@ -124,7 +128,7 @@ function writeRule(runtime: StateReader, call: Call, fields: FieldValues<typeof 
     fields[list].map((member) => {
       const groupId = findGroupByName(call.state, member)?.id;
       if (groupId === undefined) throw fieldError(list, `has "${member}", which is not a group of this namespace`);
-      const kept = before?.loginMount === mount.id ? before[list].find((one) => one.groupId === groupId) : undefined;
+      const kept = before?.loginMount === loginMount ? before[list].find((one) => one.groupId === groupId) : undefined;
       return kept ?? { groupId, id: call.random(6).toString('base64url') };
     });
   const rule = {
@@ -132,7 +136,7 @@ function writeRule(runtime: StateReader, call: Call, fields: FieldValues<typeof 
     requesters: resolve('requesters'),
     approvers: resolve('approvers'),
     emergency: resolve('emergency'),
-    loginMount: mount.id,
+    loginMount,
     maxTtlSeconds: fields.max_ttl,
   };
   return { facts: [{ type: 'accessRuleStored', ...rule }], reply: {} };

@@ -1,23 +1,12 @@
 // The routes under `sys/service-owners`.
 import { findGroupByName } from '@lockstep/auth/identity/read-identity';
 import { lowerCaseField } from '@lockstep/contract/canonical';
-import { requireCidr } from '@lockstep/contract/cidr';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import {
-  batchField,
-  bodyField,
-  durationField,
-  type FieldValues,
-  listField,
-  refuseNull,
-  textField,
-} from '@lockstep/contract/fields';
+import { bodyField, type FieldValues, refuseNull, textField } from '@lockstep/contract/fields';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
-import { listPolicyNames, parsePolicyName } from '@lockstep/contract/policy-name';
-import { rootPolicyName } from '@lockstep/policy/built-in';
-import { ownerPlacesMax, servicesPerNamespaceMax, tokenMaxTtlSeconds } from '@lockstep/service/limits';
+import { servicesPerNamespaceMax } from '@lockstep/service/limits';
 import { jobEventsFactVersion, namesJobEvents } from '@lockstep/service/job-events';
 import { parseAllowedPlaces } from '@lockstep/service/places';
 import type { ServiceFact } from '../../../apply/services/facts.generated.ts';
@@ -25,49 +14,16 @@ import { ownerPrefix, readOwnerRecord } from '../../../apply/services/records.ts
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { formatOwnerRecord } from '../../../request/services/owner-records.ts';
-
-/** Maximum `token_bound_cidrs` of an owner record. A login compares those of all inherited records with each other. */
-const ownerCidrsMax = 64;
-/** Maximum number of policies in an owner record. Each write and check of a service compiles them. */
-const ownerPoliciesMax = 32;
+import { ownerLimitFields, parseOwnerLimits, placesField } from '../../../request/services/owner-fields.ts';
 
 const route = createRouteFactory<ServiceFact>();
 const path = 'service-owners/:name';
 const name = lowerCaseField(textField({ description: 'Name of the identity group', required: true, max: 512 }));
 
-const { itemFields: _itemFields, ...placesField } = batchField({
-  description: "The places in which the group's services may run. A value may end with *. An empty list allows none",
-  max: ownerPlacesMax,
-  item: {},
-});
-
 const writeFields = {
   name,
-  policies: refuseNull(
-    listField({
-      description:
-        "The policies whose paths the group's services may use, even if its members may not. By default, the group's own policies",
-      grantsPolicies: 'names',
-      default: [],
-      max: ownerPoliciesMax,
-    }),
-  ),
+  ...ownerLimitFields,
   runs_on: refuseNull({ ...placesField, isRequired: true }),
-  token_bound_cidrs: refuseNull(
-    listField({
-      description:
-        "CIDR blocks from which the group's services may log in and use their tokens; empty allows any address",
-      ifAllBlank: 'refuse',
-      default: [],
-      max: ownerCidrsMax,
-    }),
-  ),
-  token_max_ttl: refuseNull(
-    durationField({
-      description: "Maximum lifetime of the services' tokens, including renewals; 0 means 24 hours",
-      default: 0,
-    }),
-  ),
   body: bodyField({ description: 'The record. Any other key is an error' }),
 };
 
@@ -122,31 +78,20 @@ export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly
 function writeOwnerRecord(
   runtime: Pick<StateReader, 'state'>,
   call: Call,
-  {
-    name: owner,
-    runs_on: places,
-    policies: named,
-    token_bound_cidrs: cidrs,
-    token_max_ttl: maxTtlSeconds,
-    body,
-  }: FieldValues<typeof writeFields>,
+  { name: owner, runs_on: places, body, ...fields }: FieldValues<typeof writeFields>,
 ): Decision<ServiceFact> {
-  const policies = [...new Set(listPolicyNames(named).map((one) => parsePolicyName('policies', one)))].sort();
-  if (policies.includes(rootPolicyName)) throw fieldError('policies', 'cannot include root');
   const keys = ['runs_on', 'policies', 'token_bound_cidrs', 'token_max_ttl'];
   const unknown = Object.keys(body).find((key) => key !== 'name' && !keys.includes(key));
   if (unknown !== undefined) throw fieldError(unknown.slice(0, 128), `is unknown; the keys are ${keys.join(', ')}`);
-  if (maxTtlSeconds > tokenMaxTtlSeconds)
-    throw fieldError('token_max_ttl', `must be at most ${tokenMaxTtlSeconds / 3_600}h`);
-  const tokenBoundCidrs = cidrs.map((cidr) => requireCidr('token_bound_cidrs', cidr));
+  const limits = parseOwnerLimits(fields);
   const allowed = parseAllowedPlaces(places);
   if (allowed.some(namesJobEvents)) requireFactVersion(call, jobEventsFactVersion, 'a list of events in a place');
   const placesJson = JSON.stringify(allowed);
   const group = findGroupByName(runtime.state(getCallScope(call).mounts.identity), owner);
   if (group === undefined) throw fieldError('name', `must name an identity group; create the group "${owner}" first`);
-  const record = { name: owner.toLowerCase(), groupId: group.id, placesJson, policies };
+  const record = { name: owner.toLowerCase(), groupId: group.id, placesJson };
   return {
-    facts: [{ type: 'ownerWritten', ...record, tokenBoundCidrs, tokenMaxTtlSeconds: maxTtlSeconds }],
+    facts: [{ type: 'ownerWritten', ...record, ...limits }],
     reply: {},
   };
 }

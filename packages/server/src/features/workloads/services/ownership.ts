@@ -15,7 +15,6 @@
 // - A definition names no policy, token setting or user claim.
 // - Only a token with the derived policy, or with `sudo`, can issue from a derived PKI or SPIFFE role. A rule such as
 //   `pki/issue/*` is not enough.
-import { findGroupByName } from '@lockstep/auth/identity/read-identity';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
@@ -30,7 +29,7 @@ import {
   type PermissionSource,
   resolvePermissions,
 } from '../../../request/authorize/authenticate.ts';
-import type { Authorizer, MountRouter, StateReader, TokenVerifier } from '../../../request/runtime-interfaces.ts';
+import type { Authorizer, MountRouter, TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import {
   describeGrantor,
   describeObstacle,
@@ -40,18 +39,7 @@ import {
 import { getCallScope, type Scope } from '../../../request/scope.ts';
 import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { allowsPlace, listDelegatingRecords, listOwnerRecords } from '../../../request/services/owner-records.ts';
-
-/** Reports whether a caller is in a group of the namespace, directly or through other groups. */
-export function isMemberOf(
-  runtime: Pick<StateReader, 'state'>,
-  scope: Scope,
-  { grants }: Permissions,
-  group: string,
-): boolean {
-  const id = findGroupByName(runtime.state(scope.mounts.identity), group)?.id;
-  const grant = grants.find((one) => one.scope.id === scope.id && one.lacksMfa !== true);
-  return grant?.identity?.groups.some((one) => one.id === id) === true;
-}
+import { isMemberOf } from '../../../request/authorize/group-membership.ts';
 
 /** @throws {ServiceError} `denied` unless the caller is a member of `owner`, or has `sudo`. */
 export function requireMembership(runtime: TokenVerifier, call: Call, service: string, owner: string): void {

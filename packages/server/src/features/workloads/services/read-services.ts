@@ -18,7 +18,7 @@ import { getCallScope, type Scope } from '../../../request/scope.ts';
 import { requireCallerPermissions } from '../../api/namespaces/visible-namespaces.ts';
 import { listDerivedPaths } from './derived-objects.ts';
 import { listOwnerRecords } from '../../../request/services/owner-records.ts';
-import { isMemberOf } from './ownership.ts';
+import { isMemberOf } from '../../../request/authorize/group-membership.ts';
 
 type Reader = Pick<StateReader, 'state'>;
 

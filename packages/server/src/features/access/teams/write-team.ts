@@ -1,0 +1,73 @@
+// Creates, changes and deletes a team together with its derived objects.
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import { getTeamGroupName, getTeamPath, requireTeamName, teamsFactVersion } from '@lockstep/service/team-names';
+import { type ServiceFact, type TeamRecord, teamRecordCodec } from '../../../apply/services/facts.generated.ts';
+import { readTeam } from '../../../apply/services/records.ts';
+import { NestedRequests } from '../../../request/nested-requests.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
+import { isTeamLead } from '../../../request/teams/team-roles.ts';
+import { deleteGroups, reconcileTeam } from './derived-objects.ts';
+import { defaultEnvironments, formatTeam, parseEnvironments } from './environments.ts';
+import { expandTeam } from './expand-team.ts';
+import { requireUnusedEnvironment, reviewChange } from './review-change.ts';
+
+interface TeamWrite {
+  readonly name: string;
+  /** Undefined keeps the environments, or gives a new team the default ones. */
+  readonly environments: { readonly [name: string]: unknown } | undefined;
+  /** The version that the team must have, or 0 if it must not exist. */
+  readonly cas: number | undefined;
+  /** Whether the caller becomes the first lead of a new team. */
+  readonly join: boolean;
+}
+
+/** Stores a team, and makes its derived objects match it. */
+export async function writeTeam(runtime: Runtime, call: Call, write: TeamWrite): Promise<Decision<ServiceFact>> {
+  requireFactVersion(call, teamsFactVersion, 'a team');
+  const name = requireTeamName('name', write.name);
+  const before = readTeam(call.state, name);
+  requireAuthority(runtime, call, name, before);
+  requireVersion(name, before, write.cas);
+
+  const kept = write.environments === undefined ? before?.environments : undefined;
+  const environments = kept ?? parseEnvironments(write.environments ?? defaultEnvironments);
+  const draft = { name, environments, version: before?.version ?? 0 };
+  const isSame = before !== undefined && teamRecordCodec.encode(before).equals(teamRecordCodec.encode(draft));
+  const team = { ...draft, version: draft.version + Number(!isSame) };
+
+  const requests = new NestedRequests(runtime, call);
+  await reviewChange(requests, team, before);
+  await reconcileTeam(requests, team, before);
+  const founderId = call.caller?.entityId ?? '';
+  if (before === undefined && write.join && founderId !== '')
+    await requests.write(`identity/group/name/${getTeamGroupName(name, 'leads')}`, { member_entity_ids: [founderId] });
+  const parentFacts = await requests.finish();
+  const reply = { data: formatTeam(team) };
+  if (isSame && parentFacts.length === 0) return { reply };
+  return { facts: [{ type: 'teamWritten', ...team }], parentFacts, reply };
+}
+
+/** Deletes a team and its derived objects, and keeps its secrets. Succeeds if the team does not exist. */
+export async function deleteTeam(runtime: Runtime, call: Call, name: string): Promise<Decision<ServiceFact>> {
+  const team = readTeam(call.state, name);
+  if (team === undefined) return { reply: {} };
+  const requests = new NestedRequests(runtime, call);
+  for (const environment of team.environments) await requireUnusedEnvironment(requests, name, environment);
+  await deleteGroups(requests, expandTeam(team));
+  return { facts: [{ type: 'teamDeleted', name }], parentFacts: await requests.finish(), reply: {} };
+}
+
+function requireAuthority(runtime: Runtime, call: Call, name: string, before: TeamRecord | undefined): void {
+  if (call.caller?.hasSudo === true || (before !== undefined && isTeamLead(runtime, call, name))) return;
+  const rule =
+    before === undefined ? 'creating a team needs' : `changing the team "${name}" needs one of its leads, or`;
+  throw new LockstepError('denied', `permission denied: ${rule} sudo on ${getTeamPath(name)}`);
+}
+
+function requireVersion(name: string, current: TeamRecord | undefined, cas: number | undefined): void {
+  if (cas === undefined || cas === (current?.version ?? 0)) return;
+  const problem = cas === 0 ? 'already exists; choose another name' : `does not have version ${cas}; read it again`;
+  throw new LockstepError('failed-precondition', `team "${name}" ${problem}`, { field: 'cas' });
+}
