@@ -42,4 +42,6 @@ export interface Caller {
   readonly hasAccessUnder: (prefix: string) => boolean;
   /** Returns the caller's capabilities on a path of the request's namespace. Used to decide what a message may name. */
   readonly listCapabilities?: ((path: string) => readonly string[]) | undefined;
+  /** True if only the policies of teams let the caller read the request's path. A route may then return less. */
+  readonly readsOnlyThroughTeam?: boolean;
 }

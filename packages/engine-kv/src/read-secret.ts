@@ -3,7 +3,7 @@ import type { SecretRevision, Validator } from '@lockstep/contract/secret-revisi
 import { assert } from '@lockstep/contract/errors';
 import type { References } from '@lockstep/contract/field-references';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { KvFact, SecretVersion } from './facts.generated.ts';
+import type { KvFact, SecretVersion, SecretSettings } from './facts.generated.ts';
 import { secretVersionStorageKey } from './keys.ts';
 import { isDeletedOrDestroyed, readMetadata, readReferences, readSecretSettings } from './records.ts';
 import { createNotFoundError, createDeletedVersionError, formatVersionMetadata } from './replies.ts';
@@ -41,7 +41,7 @@ export function requireSecretVersion(call: Call, request: VersionRequest): Found
   const { path, version, key, revision } = locateVersion(call, request);
   const stored = call.state.get(key);
   assert(stored !== undefined, 'a version that is not destroyed must have data');
-  const metadata = formatVersionMetadata(version, readSecretSettings(call.state, path));
+  const metadata = formatVersionMetadata(version, readVisibleSettings(call, path, request));
   return { version: version.version, data: decodeSecret(stored), metadata, revision };
 }
 
@@ -58,7 +58,7 @@ function locateVersion(call: Call, request: VersionRequest): LocatedVersion {
   const version = all?.versions.find((one) => one.version === number);
   if (version === undefined) throw createNotFoundError();
   if (isDeletedOrDestroyed(version, call.now)) {
-    const metadata = formatVersionMetadata(version, readSecretSettings(call.state, path));
+    const metadata = formatVersionMetadata(version, readVisibleSettings(call, path, request));
     throw createDeletedVersionError(
       request.replyName === undefined ? metadata : { [request.replyName]: null, metadata },
     );
@@ -66,6 +66,18 @@ function locateVersion(call: Call, request: VersionRequest): LocatedVersion {
   const key = secretVersionStorageKey(path, version.version);
   const revision = { version: version.version, writtenMs: version.createdMs, stateVersion: call.state.version(key) };
   return { path, version, key, revision };
+}
+
+/** A team shows its members the names of a protected secret's fields. Custom metadata can have values, so it is omitted. */
+function readVisibleSettings(
+  { state, caller, mount }: Call,
+  path: string,
+  { replyName }: VersionRequest,
+): SecretSettings {
+  const settings = readSecretSettings(state, path);
+  if (replyName !== 'subkeys' || caller?.readsOnlyThroughTeam !== true) return settings;
+  const mayRead = caller.listCapabilities?.(`${mount.path}metadata/${path}`).includes('read') === true;
+  return mayRead ? settings : { ...settings, customMetadata: [] };
 }
 
 export function readSecret(

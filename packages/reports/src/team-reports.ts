@@ -1,4 +1,5 @@
 // The JSON of the routes under `sys/teams`. docs/reference/teams.md describes the fields.
+import type { Report } from './access-reports.ts';
 import type { ServicePlace } from './service-reports.ts';
 
 /** An environment as it is written and read. A read omits the defaults. */
@@ -29,3 +30,19 @@ export type TeamList = {
     };
   };
 };
+
+/** An entity, group, role or token that can read an environment's secrets through other policies than the team's. */
+export type OtherReader = { readonly kind: string; readonly name: string; readonly policies: readonly string[] };
+
+/** A secret that members have read with temporary access, or while its environment was open. */
+export type MemberRead = { readonly path: string; readonly members: readonly string[] };
+
+export type EnvironmentReaders = {
+  readonly other_readers: readonly OtherReader[];
+  readonly member_reads: readonly MemberRead[];
+  /** True if a list exceeds its limit, and so lacks entries. */
+  readonly is_truncated: boolean;
+};
+
+/** `GET sys/teams/NAME/readers`. It has only the protected environments. */
+export type TeamReaders = Report & { readonly environments: { readonly [name: string]: EnvironmentReaders } };

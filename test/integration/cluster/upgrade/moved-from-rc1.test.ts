@@ -94,12 +94,13 @@ describe('a cluster that has finished its move', () => {
     await expectRecordedResponses(node);
   });
 
-  test('stores no place with events before it finishes the upgrade', async () => {
+  test('stores no place with events, and no team, before it finishes the upgrade', async () => {
     const node = await play({ directory: createDirectory(), from: 'the first entry' });
     const place = { github: { repository: 'acme/shop', branch: 'main', events: ['push'] } };
     for (const [path, data] of [
       ['sys/services/a', { owner: 'shop', runs_on: place }],
       ['sys/service-owners/shop', { runs_on: [place] }],
+      ['sys/teams/shop', {}],
     ] as const) {
       const writing = node.send({ operation: 'write', path, data, token: recording.rootToken });
       await expect(writing).rejects.toThrow('a list of events in a place needs a finished upgrade');

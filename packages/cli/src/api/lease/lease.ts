@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { getStringArrayField, isJsonObject } from '@lockstep/contract/json';
+import type { JsonObject } from '@lockstep/client/client';
 import { type ApiClient, listIfAny } from '../../connection/api.ts';
 import type { NodeResponse } from '../../connection/node-response.ts';
 import { command, type SessionFactory } from '../../program/command.ts';
@@ -105,10 +106,20 @@ function revoke(connect: SessionFactory): Command {
       const response =
         options.prefix === true
           ? await api.call('write', `sys/leases/revoke-${kind}/${id}`, sync)
-          : await api.call('write', 'sys/leases/revoke', { lease_id: id, ...sync });
+          : await revokeLease(api, id, sync);
       const target = options.prefix === true ? `any leases with prefix: ${id}` : `lease: ${id}`;
       printResponse(terminal, response, { format, done: `Success! Revoked ${target}` });
     });
+}
+
+/** A policy can allow the leases of one role only by their paths, as that of a team does. */
+async function revokeLease(api: ApiClient, id: string, fields: JsonObject): Promise<NodeResponse> {
+  try {
+    return await api.call('write', 'sys/leases/revoke', { lease_id: id, ...fields });
+  } catch (error) {
+    if (!(error instanceof CliError) || error.status !== 403) throw error;
+    return await api.call('write', `sys/leases/revoke/${id}`, fields);
+  }
 }
 
 function stuck(connect: SessionFactory): Command {

@@ -42,6 +42,11 @@ export const destructiveRoutes: { readonly [kind: string]: readonly DestructiveR
       path: 'namespaces/:name*',
       describe: ({ name }) => `permanently delete the namespace ${name}, with all its secrets and keys`,
     },
+    {
+      operation: 'delete',
+      path: 'teams/:name',
+      describe: ({ name }) => `permanently delete the team ${name} and all its memberships`,
+    },
     { operation: 'delete', path: 'rekey/backup', describe: describeShareBackup },
     { operation: 'delete', path: 'rekey/recovery-key-backup', describe: describeShareBackup },
     { operation: 'delete', path: 'rotate/root/backup', describe: describeShareBackup },

@@ -19,6 +19,7 @@ import { checkAuthorities } from './rotation.ts';
 import { checkServices } from './services.ts';
 import { checkTimeWithoutToken } from './time.ts';
 import { checkUnsafeSettings } from './unsafe-settings.ts';
+import { checkTeams } from './teams.ts';
 
 /**
  * Runs the cluster checks through the node or load balancer that `api` selects.
@@ -74,6 +75,7 @@ export async function checkCluster(
         ({ data = {} }) => diagnoseSecretRotations(data),
       )),
       ...(await checkServices(api)),
+      ...(await checkTeams(api)),
       ...(await checkPlugins(api)),
     ];
   } catch (error) {

@@ -115,7 +115,7 @@ async function exportSections(api: ApiClient, context: ExportContext): Promise<J
       getStringArrayField(getObjectField(objects, path), 'entity_names').map(formatNameReference),
     ),
   ];
-  const identity = await exportIdentities(api, referenced, context);
+  const identity = await exportIdentities(api, referenced, findDerivation, context);
   return omitEmpty({
     plugins: isRoot ? await unlessDenied(context, catalogPath, exportPlugins(api)) : {},
     mounts: mapMounts(mounts, mountFields),
@@ -455,6 +455,7 @@ function getWritableFields(current: JsonObject, { fields, required }: WritablePa
 async function exportIdentities(
   api: ApiClient,
   referenced: readonly string[],
+  findDerivation: DerivationFinder,
   { namedEntities }: ExportContext,
 ): Promise<JsonObject> {
   const all: { [name: string]: JsonObject } = {};
@@ -467,7 +468,9 @@ async function exportIdentities(
     }
   };
   for (const name of await listFolderEntries(api, 'identity/group/name')) {
-    const group = await read(`identity/group/name/${name}`);
+    const path = `identity/group/name/${name}`;
+    if ((await findDerivation(path)).kind === 'derived') continue;
+    const group = await read(path);
     if (group === undefined) continue;
     const { type, policies, metadata, aliases, members, member_groups: subgroups } = group;
     all[`groups/${name}`] = omitEmpty({ type, policies, metadata, aliases, members, member_groups: subgroups });

@@ -20,7 +20,7 @@ export interface WritablePath {
  * requests, or contain secrets.
  */
 const excludedPaths = [
-  /^sys\/(?!events\/webhooks\/|policies\/password\/|service-owners\/|access-rules\/|enrollment-rules\/|quotas\/(?!namespace\/))/,
+  /^sys\/(?!events\/webhooks\/|policies\/password\/|service-owners\/|teams\/|access-rules\/|enrollment-rules\/|quotas\/(?!namespace\/))/,
   /^identity\/(?!oidc\/)/,
   /^auth\/token\/(?!roles\/)/,
   /^cubbyhole\//,

@@ -1,4 +1,4 @@
-// Recognizes the policies and roles that belong to a service or host group. A name alone does not show that, because a
+// Recognizes the objects that belong to a service, host group or team. A name alone does not show that, because a
 // role such as `service-account` may have been written by hand.
 import { getStringArrayField } from '@lockstep/contract/json';
 import type { HostGroupList } from '@lockstep/reports/service-reports';
@@ -7,8 +7,9 @@ import { decodeReport } from '../../access/reports/read-report.ts';
 import { type ApiClient, listIfAny } from '../../connection/api.ts';
 import { readIfExists } from '../../config/cluster-file/kinds/resource-handler.ts';
 import { CliError } from '../../program/failure.ts';
+import { createTeamFinder } from '../../access/team/list-teams.ts';
 
-/** Whether an object belongs to a service or host group. It is `unknown` if the token may not read that. */
+/** Whether an object belongs to a service, host group or team. It is `unknown` if the token may not read that. */
 export type Derivation =
   | { readonly kind: 'none' }
   | { readonly kind: 'derived'; readonly from: string }
@@ -22,6 +23,7 @@ const derivedName = /^(?:sys\/policies\/acl\/(service\/|hosts-)|.+\/roles?\/(ser
 export function createDerivationFinder(api: ApiClient): DerivationFinder {
   const services = new Map<string, ReturnType<typeof readIfExists>>();
   let groups: Promise<HostGroupList['key_info']> | undefined;
+  const findTeam = createTeamFinder(api);
   const listDerived = async (isGroup: boolean, name: string): Promise<readonly string[]> => {
     if (isGroup) return (await (groups ??= readHostGroups(api)))[name]?.derived ?? [];
     const service = services.get(name) ?? readIfExists(api, getServicePath(name));
@@ -29,6 +31,8 @@ export function createDerivationFinder(api: ApiClient): DerivationFinder {
     return getStringArrayField((await service) ?? {}, 'derived');
   };
   return async (path) => {
+    const team = await findTeam(path);
+    if (team !== undefined) return { kind: 'derived', from: `team "${team}"` };
     const [, policyPrefix, rolePrefix, name = ''] = derivedName.exec(path) ?? [];
     if (!namePattern.test(name)) return { kind: 'none' };
     const isGroup = (policyPrefix ?? rolePrefix) === 'hosts-';

@@ -75,6 +75,14 @@ export class RequestCaller implements Caller {
     return (path) => this.#principal.acl.capabilities(path);
   }
 
+  get readsOnlyThroughTeam(): boolean {
+    const given = { parameters: {}, wrapSeconds: undefined };
+    return listRequiredAclChecks(this.#principal.acl, this.#target).some(
+      ({ acl, path }) =>
+        acl.allows(path, 'read', given) && !acl.allows(path, 'read', { ...given, excludesTeams: true }),
+    );
+  }
+
   get satisfiedMfa(): readonly string[] {
     return this.#principal.token.satisfiedMfa;
   }

@@ -15,6 +15,7 @@ import { OwnerDenialError } from '../service-grants.ts';
 import type { Authorizer } from '../runtime-interfaces.ts';
 import { rootScope } from '../scope.ts';
 import type { CanonicalRequestTarget } from '../resolution.ts';
+import { explainTeamDenial } from '../teams/explain-denial.ts';
 
 /** The capabilities that a request requires, and the caller's ACL. */
 export interface AccessCheck {
@@ -97,7 +98,9 @@ export function createPolicyDenial(
   const token = runtime.audit.findCallerToken(request);
   const reason = token && explainOwnerDenial(runtime, token, request.scope ?? rootScope, denial);
   if (reason !== undefined) return new OwnerDenialError(reason, hint);
-  return new LockstepError('denied', 'permission denied', { subcode: 'policy', hint });
+  const advice = token && explainTeamDenial(runtime, token, request.scope ?? rootScope, denial.path);
+  const message = advice === undefined ? 'permission denied' : `permission denied: ${advice}`;
+  return new LockstepError('denied', message, { subcode: 'policy', hint });
 }
 
 export function getPolicyInput(

@@ -28,6 +28,7 @@ import type { OwnerRecord } from '../../apply/services/facts.generated.ts';
 import { findOwnerRecordByGroup, readOwnerRecord } from '../../apply/services/records.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
 import type { Scope } from '../scope.ts';
+import { findTeamOfGroup } from '../teams/find-team.ts';
 
 type Reader = Pick<StateReader, 'state'>;
 
@@ -55,7 +56,9 @@ export function listOwnerRecords(runtime: Reader, scope: Scope, owner: string): 
     else if (groups.size <= effectiveGroupsPerEntityMax + 1 && membershipCount <= membershipsPerEntityMax) {
       const storedIds = readStoredGroupIds(identities, group.id);
       const newIds = storedIds.filter((one) => !groups.has(one));
-      for (const parent of listDirectGroups(identities, group.id, newIds)) groups.set(parent.id, parent);
+      // A lead can add a group to her team, which must not change where that group's own services may run.
+      for (const parent of listDirectGroups(identities, group.id, newIds))
+        if (findTeamOfGroup(runtime, scope, parent.name) === undefined) groups.set(parent.id, parent);
       membershipCount += storedIds.length;
     }
   }

@@ -14,6 +14,7 @@ import {
 import { getNestedObject, isDeclaredSecret, readRouteSchema, type RouteSchema } from '../writable-paths.ts';
 import { normalizeDnsFields } from './dns-spellings.ts';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
+import { addTeamDefaults, isTeamPath, toComparableTeam } from './teams.ts';
 
 /** Manages resources that are read and written at one path: roles, configurations, quotas and policies. */
 export const genericResourceHandler: ResourceHandler = {
@@ -23,7 +24,7 @@ export const genericResourceHandler: ResourceHandler = {
     const schema = unreturned.length === 0 ? undefined : await readRouteSchema(api, path);
     if (schema !== undefined) requireKnownFields(schema, unreturned);
     if (current === undefined) return undefined;
-    const fields = toRequestFields(current);
+    const fields = isTeamPath(path) ? toComparableTeam(current) : toRequestFields(current);
     const restored = unreturned.flatMap((name) => {
       const canonical = getCanonicalFieldName(schema?.fields ?? {}, name);
       if (canonical in fields) return [[name, fields[canonical]]];
@@ -32,6 +33,7 @@ export const genericResourceHandler: ResourceHandler = {
     return { ...fields, ...Object.fromEntries(restored) };
   },
   addDefaults: async (api, declared, current) => {
+    if (isTeamPath(declared.path)) return addTeamDefaults(declared, current);
     const schema = declared.kind === 'policy' ? undefined : await readRouteSchema(api, declared.path);
     if (schema === undefined) return declared.data;
     return { ...declared.data, ...pickChangedFields(current, getDefaultsForOmittedFields(schema, declared, current)) };
@@ -80,7 +82,9 @@ export const genericResourceHandler: ResourceHandler = {
     // A cluster file has only the text of a policy, and a write without this option would turn it off.
     const kept =
       current?.['allow_slashes_in_identity_templates'] === true ? { allow_slashes_in_identity_templates: true } : {};
-    await api.call('write', isTransitKey ? `${path}/config` : path, { ...kept, ...data });
+    // A file has no people, so whoever applies it does not become a team's lead.
+    const options = isTeamPath(path) ? { join: false } : {};
+    await api.call('write', isTransitKey ? `${path}/config` : path, { ...kept, ...options, ...data });
   },
 };
 

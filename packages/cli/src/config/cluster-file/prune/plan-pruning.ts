@@ -20,6 +20,7 @@ import {
   loginLoss,
   type UndeclaredResource,
 } from './undeclared.ts';
+import { omitTeamPeople } from './team-people.ts';
 
 export interface PruneOptions {
   /** Full paths of irreplaceable resources, or of their collections, that may be deleted. */
@@ -78,7 +79,8 @@ async function planNamespace(api: ApiClient, declared: readonly DeclaredResource
   const { namespace, prunes, types, accepted, members } = scope;
   const findDerivation = createDerivationFinder(api);
   const allGrants = await findUndeclaredGrants(api, declared, { types, members });
-  const grants = await omitDerived(await omitInvitedUsers(api, declared, allGrants), findDerivation);
+  const ownGrants = await omitTeamPeople(api, await omitInvitedUsers(api, declared, allGrants));
+  const grants = await omitDerived(ownGrants, findDerivation);
   const reasons = new Map(grants.map(({ path, reason }) => [path, reason]));
   const omitted = new Set(allGrants.map(({ path }) => path).filter((path) => !reasons.has(path)));
   const found = prunes ? await findUndeclaredResources(api, declared, types) : [];

@@ -42,8 +42,9 @@ export async function requireUnderivedResources(api: ApiClient, resources: reado
   }
 }
 
-/** Returns the path of the policy or role that a resource writes. An AppRole has a path for each of its settings. */
+/** Returns the path of the object that a resource writes. An AppRole has a path for each of its settings. */
 function getObjectPath({ kind, path }: DeclaredResource): string {
+  if (kind === 'identity') return path;
   if (kind !== 'policy' && kind !== 'object') return '';
   const normalized = normalizePath(path.replace(/^(auth\/approle\/role\/[^/]+)\/.+$/, '$1'));
   return normalized.startsWith('sys/policies/acl/') ? normalized.toLowerCase() : normalized;

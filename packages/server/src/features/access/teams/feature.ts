@@ -18,10 +18,11 @@
 // - A member gets no value, credential, host or service of a protected environment without a lead's consent
 //   (`policies.ts`).
 // - No name belongs to two environments, and a lead cannot take existing objects by adding one (`review-change.ts`).
-// - A team's host group runs only its environment's services.
+// - A team's host group runs only its environment's services (`workloads/services/team-rules.ts`).
 // - Joining a team removes no capability, and overrides no `deny` (`policy/team-layer.ts`).
 // - Only the server writes derived objects, in the transaction of the record. It never adopts an existing one. Any
-//   write of the record repairs them (`derived-objects.ts`).
+//   write of the record repairs them (`derived-objects.ts`, `request/teams/protect-derived.ts`).
+// - A restore undoes no removal of a person, and no protection (`restore-teams.ts`).
 //
 // # Where the code is
 //
@@ -31,8 +32,25 @@
 // - Reference: docs/reference/teams.md.
 import type { Feature } from '../../feature.ts';
 import { createTeamRoutes } from './routes.ts';
+import { TenantQueryQueues } from '../../../background/query-queue.ts';
+import { inventoryFeature } from '../inventory/feature.ts';
+import { createReadersRoute } from './readers-route.ts';
+import { restoreTeams } from './restore-teams.ts';
 
 export const teamsFeature: Feature = {
-  records: [{ mount: 'service', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' }],
-  routes: ({ runtime }) => [{ mount: 'service', engine: createTeamRoutes(runtime), isNamespaced: true }],
+  records: [
+    {
+      mount: 'service',
+      afterRestore: { rule: restoreTeams },
+      afterPromotion: 'lost',
+      afterNamespaceDeletion: 'deleted',
+    },
+  ],
+  routes: (node) => {
+    const { runtime } = node;
+    const queues = new TenantQueryQueues();
+    const { flushMembers } = node.use(inventoryFeature);
+    const readersRoute = createReadersRoute({ runtime, flushMembers, queues, unusedQueues: queues });
+    return [{ mount: 'service', engine: createTeamRoutes(runtime, readersRoute), isNamespaced: true }];
+  },
 };

@@ -17,9 +17,13 @@ export async function listOwnedServices(
 ): Promise<readonly string[]> {
   const state = runtime.state(scope.mounts.service);
   const adopted = findEnvironmentOfName(runtime, scope, environment)?.environment.adoptedServices ?? [];
-  return [...(await listOwnedNames(state, servicePrefix, environment)), ...adopted].filter(
-    (name) => readServiceRecord(state, name)?.ownerRecords.includes(environment) === true,
+  return [...(await listOwnedNames(state, servicePrefix, environment)), ...adopted].filter((name) =>
+    isServiceOwner(runtime, scope, environment, name),
   );
+}
+
+export function isServiceOwner(runtime: Reader, scope: Scope, environment: string, service: string): boolean {
+  return readServiceRecord(runtime.state(scope.mounts.service), service)?.ownerRecords.includes(environment) === true;
 }
 
 export async function listOwnedHostGroups(

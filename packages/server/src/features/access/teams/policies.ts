@@ -19,7 +19,7 @@ export function formatMembersPolicy(team: TeamRecord): string {
   const { name, environments } = team;
   return joinRules([
     formatRule(getTeamPath(name), ['read']),
-    formatRule(`${getTeamPath(name)}/status`, ['read']),
+    formatRule(`${getTeamPath(name)}/people/list`, ['read']),
     formatRule(`secret/metadata/${name}/`, ['list']),
     formatRule('sys/hosts', ['read']),
     ...reportRules,
@@ -37,7 +37,7 @@ export function formatLeadsPolicy({ name, environments }: TeamRecord): string {
   return joinRules([
     formatRule(getTeamPath(name), ['read', 'update']),
     formatRule(`${getTeamPath(name)}/people/*`, ['create', 'read', 'update', 'delete', 'list']),
-    formatRule(`secret/metadata/${name}/`, ['list', 'scan']),
+    formatRule(`${getTeamPath(name)}/readers`, ['read']),
     ...environments.flatMap((environment) => listHostRules(name, environment)),
   ]);
 }

@@ -13,10 +13,15 @@ import {
   type TeamEnvironment,
   type TeamRecord,
 } from '../../../apply/services/facts.generated.ts';
-import { adoptedServicePrefix, findAdoptingEnvironment, servicePrefix } from '../../../apply/services/records.ts';
+import {
+  adoptedServicePrefix,
+  findAdoptingEnvironment,
+  serviceCountKey,
+  servicePrefix,
+} from '../../../apply/services/records.ts';
 import { findTarget, type NestedRequests, readAsServer } from '../../../request/nested-requests.ts';
 import { findEnvironmentOfName } from '../../../request/teams/find-team.ts';
-import { listOwnedHostGroups, listOwnedNames, listOwnedServices } from './owned-objects.ts';
+import { isServiceOwner, listOwnedHostGroups, listOwnedNames, listOwnedServices } from './owned-objects.ts';
 
 /** The collections whose roles belong to an environment by their names. */
 const roleCollections = ['database/roles', 'database/static-roles', 'pki/roles'];
@@ -36,6 +41,7 @@ export async function reviewChange(
     if (old === undefined) await requireNoForeignService(requests, team.name, environment);
     requireOwnHostGroups(requests, team, environment, old);
     requireSingleOwner(requests, team, environment);
+    requireKeptAdoptions(requests, team.name, environment, old);
   }
   for (const old of earlier) {
     if (team.environments.some(({ name }) => name === old.name)) continue;
@@ -52,6 +58,8 @@ export async function requireUnusedEnvironment(
   environment: TeamEnvironment,
 ): Promise<void> {
   const name = getTeamGroupName(team, environment.name);
+  // A scan does not notice a service that is created before the commit, and the count does.
+  runtime.state(scope.mounts.service).version(serviceCountKey);
   const [service] = await listOwnedServices(runtime, scope, name);
   if (service !== undefined) throw createRefusal(name, `still has the service "${service}"; delete its services first`);
   const group = (await listOwnedHostGroups(runtime, scope, name)).find(({ hasHosts }) => hasHosts);
@@ -183,6 +191,21 @@ function requireSingleOwner(requests: NestedRequests, team: TeamRecord, environm
     if (owner !== undefined)
       throw createRefusal(name, `cannot adopt the service "${service}", which belongs to "${owner}"`);
   }
+}
+
+/** A service that its environment has given up could no longer be changed or found through the team. */
+function requireKeptAdoptions(
+  { runtime, scope }: NestedRequests,
+  team: string,
+  environment: TeamEnvironment,
+  old: TeamEnvironment | undefined,
+): void {
+  const name = getTeamGroupName(team, environment.name);
+  const service = old?.adoptedServices.find(
+    (one) => !environment.adoptedServices.includes(one) && isServiceOwner(runtime, scope, name, one),
+  );
+  if (service !== undefined)
+    throw createRefusal(name, `still owns the service "${service}"; first delete it, or change its owner`);
 }
 
 /** Returns the full name of the environment that owns a name once `team` is stored. */

@@ -1,6 +1,6 @@
 // The routes of a team's record. `feature.ts` has the terms and the invariants.
 import { defineRoutes } from '@lockstep/contract/built-in-route';
-import { createRouteFactory, type Engine } from '@lockstep/contract/engine';
+import { createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
 import { booleanField, integerField, objectField, refuseNulls, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { type ServiceFact, serviceFacts } from '../../../apply/services/facts.generated.ts';
@@ -28,12 +28,13 @@ const writeFields = {
 };
 
 /** Returns the routes. They use the state of the namespace's service mount. */
-export function createTeamRoutes(runtime: Runtime): Engine {
+export function createTeamRoutes(runtime: Runtime, readersRoute: Route<never>): Engine {
   return defineRoutes<ServiceFact>({
     kind: 'teams',
     description: 'teams and their environments',
     facts: serviceFacts,
     routes: [
+      readersRoute,
       route.reviewed({
         operation: 'write',
         path,

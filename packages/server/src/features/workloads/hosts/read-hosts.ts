@@ -56,19 +56,25 @@ function readReport(runtime: Reader, scope: Scope, { name }: StoredHost): HostRe
   return json === '' ? { agent_version: '', services: [] } : JSON.parse(json);
 }
 
+/** A team lets its people list only the hosts that they may remove. */
 export async function listHosts(
   runtime: ReportReader,
-  call: ScopedCall,
+  call: ScopedCall & Pick<Call, 'caller'>,
   { name, group, after, limit }: Record<'name' | 'group' | 'after', string> & { readonly limit: number },
 ): Promise<HostList> {
+  const { caller } = call;
+  const isFiltered = caller?.readsOnlyThroughTeam === true;
+  const isShown = (host: Pick<StoredHost, 'group'>): boolean =>
+    !isFiltered || caller.listCapabilities?.(`sys/hosts/groups/${host.group}/remove`).includes('update') === true;
   if (name !== '') {
     const scope = getCallScope(call);
     const stored = readHost(getScanState(runtime, scope.mounts.identity), name);
-    const isSelected = stored !== undefined && name > after && ['', stored.group].includes(group);
+    const isSelected = stored !== undefined && name > after && ['', stored.group].includes(group) && isShown(stored);
     return { hosts: isSelected ? [formatHost(runtime, scope, stored, call.now)] : [], next: '' };
   }
   const hosts: EnrolledHost[] = [];
   for await (const one of scanGroupHosts(runtime, call, group, after)) {
+    if (!isShown(one)) continue;
     if (hosts.length === limit) return { hosts, next: hosts.at(-1)?.name ?? '' };
     hosts.push(one);
   }

@@ -40,6 +40,7 @@ import { getCallScope, type Scope } from '../../../request/scope.ts';
 import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { allowsPlace, listDelegatingRecords, listOwnerRecords } from '../../../request/services/owner-records.ts';
 import { isMemberOf } from '../../../request/authorize/group-membership.ts';
+import { findTeamOfGroup } from '../../../request/teams/find-team.ts';
 
 /** @throws {ServiceError} `denied` unless the caller is a member of `owner`, or has `sudo`. */
 export function requireMembership(runtime: TokenVerifier, call: Call, service: string, owner: string): void {
@@ -91,7 +92,10 @@ export function requireAllowedPlace(runtime: Authorizer, call: Call, { name, def
   const records = listOwnerRecords(runtime, getCallScope(call), definition.owner);
   const refusing = records.find((record) => !allowsPlace(record, definition.runs_on));
   if (refusing === undefined) return;
-  const rule = `is not among the places of ${getOwnerRecordPath(refusing.name)}; ask an administrator to add it`;
+  const rule =
+    findTeamOfGroup(runtime, getCallScope(call), refusing.name) === undefined
+      ? `is not among the places of ${getOwnerRecordPath(refusing.name)}; ask an administrator to add it`
+      : `is not among the places of the environment "${refusing.name}"; a lead can add it with lockstep team set`;
   throw new ServiceError(name, ['runs_on'], rule, 'denied');
 }
 

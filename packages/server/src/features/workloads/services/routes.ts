@@ -22,6 +22,7 @@ import { createOwnerRoutes } from './owner-routes.ts';
 import { formatService, getServiceEntityTag, listHostGroups, listServices, requireService } from './read-services.ts';
 import { deleteService, writeService } from './write-service.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
+import { findServiceDefaults } from './team-rules.ts';
 
 const route = createRouteFactory<ServiceFact>();
 const name = textField({ description: 'Name of the service', required: true, max: 256 });
@@ -29,7 +30,9 @@ const name = textField({ description: 'Name of the service', required: true, max
 const writeFields = {
   name,
   ...refuseNulls({
-    owner: textField({ description: 'Name of the identity group that owns the service' }),
+    owner: textField({
+      description: 'Name of the identity group that owns the service. For TEAM-ENV-*, it defaults to TEAM-ENV',
+    }),
     runs_on: objectField({
       description: 'Where the service runs: hosts, kubernetes, github or gitlab, and optionally mount',
     }),
@@ -93,7 +96,13 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
           cas: undefined,
           replace_credentials: undefined,
         };
-        const parsed = parseDefinition(service, { ...unknown, ...definition });
+        const defaults = findServiceDefaults(runtime, getCallScope(call), service);
+        const parsed = parseDefinition(service, {
+          ...unknown,
+          ...definition,
+          owner: definition.owner ?? defaults['owner'],
+          runs_on: definition.runs_on ?? defaults['runs_on'],
+        });
         return writeService(runtime, call, parsed, { isDryRun, cas, replacesCredentials });
       },
     }),

@@ -45,6 +45,7 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { findFileReservation } from '@lockstep/service/delivery/reserved-variables';
 import { listKvRequirements } from '@lockstep/service/required-fields';
 import { findRequestViolation } from './allowed-requests.ts';
+import { requireOwnEnvironment } from './team-rules.ts';
 
 interface WriteOptions {
   /** True to run every check, and return the derived objects instead of recording them. */
@@ -71,6 +72,7 @@ export async function writeService(
   requireVersion(name, before, cas);
   rejectShellVariables(service);
   if (namesJobEvents(definition.runs_on)) requireFactVersion(call, jobEventsFactVersion, 'a list of events in a place');
+  requireOwnEnvironment(runtime, requests.scope, service, before?.definition.owner);
   requireMembership(runtime, call, name, before?.definition.owner ?? definition.owner);
   requireAllowedOwner(runtime, call, service, before?.definition.owner);
   if (before === undefined && readCounter(call.state.get(serviceCountKey)) >= servicesPerNamespaceMax)

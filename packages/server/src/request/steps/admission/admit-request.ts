@@ -28,6 +28,7 @@ import type { Resolution, ResolvedMount, ResolvedRoute } from '../../resolution.
 import type { UseObserver } from '../../inventory/use-recorder.ts';
 import { getUnnormalizedRequestTarget } from '../../routing/canonicalize.ts';
 import { ImpliedRequests } from './implied-requests.ts';
+import { requireUnderivedTeamObject } from '../../teams/protect-derived.ts';
 
 /**
  * Authenticates, authorizes and validates a resolved request. Errors are reported in the order token, namespace lock,
@@ -102,6 +103,8 @@ function checkRequest(
   const parsed = resolution.parse();
   if (parsed.kind === 'refused') throw parsed.error;
   if (route.rejectsUnknownFields === true) requireKnownFields(route.fields, parsed.unknown);
+  // The fields can name a group.
+  requireUnderivedTeamObject(runtime, scope, resolution, parsed.values);
 
   dependOnNamespaceNames(runtime, request, mount);
   const { storedPath } = target;

@@ -7,6 +7,8 @@ import { mayMatchBelow } from '@lockstep/contract/route-table';
 import { useResolutionMs } from '../../../../apply/inventory/limits.ts';
 import { requestPathSegmentsMax } from '../../../../limits.ts';
 import { resolveKvPath } from '../../../../request/routing/kv-path.ts';
+import { findValidToken } from '../../../../request/authorize/authenticate.ts';
+import { explainTeamDenial } from '../../../../request/teams/explain-denial.ts';
 import { findNodeRoute } from '../../../../request/node-route.ts';
 import { canonicalizePath, canonicalizeRequestTarget } from '../../../../request/routing/canonicalize.ts';
 import { descendByPath } from '../../../../request/routing/resolve-scope.ts';
@@ -162,7 +164,16 @@ export async function locatePath(context: ReportContext, given: string): Promise
   if (located !== undefined && visibility.showsPath(scope, located.path.replace(/\/$/, '/*'))) return located;
   return visibility.showsAll(scope)
     ? new LockstepError('not-found', `no mount or route serves this path; check its spelling and namespace`)
-    : new LockstepError('denied', 'permission denied', { hint: 'without sudo, name a path that you can read' });
+    : createHiddenPathError(context, scope, path);
+}
+
+/** The error depends only on the client and on the path's spelling, and not on what exists there. */
+function createHiddenPathError({ runtime, call }: ReportContext, scope: Scope, path: string): LockstepError {
+  const token = call.presentedToken && findValidToken(runtime, call.presentedToken, call.now);
+  const advice = token && explainTeamDenial(runtime, token, scope, resolveKvPath(runtime, scope, path).apiPath);
+  return new LockstepError('denied', 'permission denied', {
+    hint: advice ?? 'without sudo, name a path that you can read',
+  });
 }
 
 async function locateSecret(context: ReportContext, scope: Scope, given: string): Promise<LocatedPath | undefined> {

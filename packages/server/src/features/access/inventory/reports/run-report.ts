@@ -47,6 +47,8 @@ interface ReportJob {
   /** `since` is in seconds. 0 selects the whole record. */
   readonly fields: PageRange & { readonly since: number | undefined };
   readonly build: (context: ReportContext) => Promise<JsonObject>;
+  /** True to show `build` the whole namespace, whatever the client may see. It must then choose what to return. */
+  readonly showsNamespace?: boolean;
 }
 
 /**
@@ -60,7 +62,7 @@ export function runReport(dependencies: ReportDependencies, call: Call, job: Rep
 async function buildInTurn(
   { runtime, flushMembers, queues, unusedQueues }: ReportDependencies,
   call: Call,
-  { path, fields, build }: ReportJob,
+  { path, fields, build, showsNamespace }: ReportJob,
 ): Promise<Report> {
   const scope = getCallScope(call);
   const pace = createPacer(call.signal);
@@ -71,7 +73,7 @@ async function buildInTurn(
   const startMs = since ? Math.max(0, flush.nowMs - since * 1_000) : Math.max(record.startMs, earliestMs);
   const newAfterMs = since ? startMs : Math.max(startMs, flush.nowMs - newObjectAgeMsMax);
   const subjectGaps: Gap[] = [];
-  const visibility = new Visibility(runtime, call, path);
+  const visibility = new Visibility(runtime, call, path, showsNamespace);
   const { restriction } = visibility;
   const notes = new Set(restriction === undefined ? [] : [restriction]);
   const current = { state: runtime.state.bind(runtime), acls: createAclCache() };

@@ -25,12 +25,12 @@ export class Visibility {
   readonly #sudoNamespace: NamespaceId | undefined;
 
   /** @param routePath - Undefined outside a report, where `sudo` reveals nothing. */
-  constructor(runtime: Authorizer, call: Call, routePath: string | undefined) {
+  constructor(runtime: Authorizer, call: Call, routePath: string | undefined, showsNamespace = false) {
     this.#runtime = runtime;
     this.#call = call;
     const { id, ancestors } = call.namespace;
     this.#sudoNamespace =
-      routePath !== undefined && call.caller?.hasSudo === true
+      routePath !== undefined && (showsNamespace || call.caller?.hasSudo === true)
         ? (ancestors.find((ancestor) => this.#allows(readScope(runtime, ancestor), routePath, 'sudo')) ?? id)
         : undefined;
   }

@@ -1,0 +1,49 @@
+// The responses of the routes under `sys/teams/TEAM/people`.
+
+/** A person, a pipeline or an external group, with its direct memberships in a team. */
+export type TeamPerson = {
+  readonly kind: 'person' | 'group' | 'invitation';
+  readonly name: string;
+  /** The ID of the entity or group. Empty for an invitation. */
+  readonly id: string;
+  /** `guest` is admitted only to `environments`. */
+  readonly role: 'lead' | 'member' | 'guest';
+  /** The protected environments to which it was admitted. */
+  readonly environments: readonly string[];
+};
+
+export type TeamPeople = { readonly people: readonly TeamPerson[] };
+
+/** If `state` is `invited`, the response also has the fields of `sys/users/NAME/invite`. */
+export type AddedPerson = { readonly name: string; readonly state: 'added' | 'unchanged' | 'invited' };
+
+export type RemovedPerson = {
+  readonly name: string;
+  /** The entity or external group whose exposures `people/exposures` lists. Empty for an invitation. */
+  readonly id: string;
+  /** The environments for that list. Empty stands for the whole team. */
+  readonly environments: readonly string[];
+  /** The names of the groups that it has left. */
+  readonly groups: readonly string[];
+  readonly ended_requests: number;
+  readonly revoked_leases: number;
+  /** The names in the invitations that have ended: her own, or those that she wrote. */
+  readonly ended_invitations: readonly string[];
+  readonly is_login_deleted: boolean;
+};
+
+export type TeamExposure = {
+  /** The first four kinds are to replace, and the others to review. */
+  readonly kind: 'secret' | 'copy' | 'static-account' | 'certificate' | 'host' | 'service' | 'person';
+  /** A path as `lockstep kv` takes it, with `#FIELD` for a copy. For a host, service or person, its name. */
+  readonly name: string;
+  /** A phrase that explains the item, or empty. */
+  readonly detail: string;
+};
+
+export type TeamExposures = {
+  readonly replace: readonly TeamExposure[];
+  readonly review: readonly TeamExposure[];
+  /** A sentence for each reason why the lists may be incomplete. */
+  readonly gaps: readonly string[];
+};

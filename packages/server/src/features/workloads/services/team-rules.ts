@@ -1,0 +1,51 @@
+// What a service takes from the environment of a team, and the limits that teams put on every service.
+import type { JsonObject } from '@lockstep/contract/json';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
+import type { ParsedService } from '@lockstep/service/parse-definition';
+import { getServiceDefaults } from '@lockstep/service/service-defaults';
+import { ServiceError } from '@lockstep/service/service-error';
+import type { StateReader } from '../../../request/runtime-interfaces.ts';
+import type { Scope } from '../../../request/scope.ts';
+import { findEnvironmentOfName, findEnvironmentOfService, findTeamOfGroup } from '../../../request/teams/find-team.ts';
+
+type Reader = Pick<StateReader, 'state'>;
+
+/** Returns the default `owner` and `runs_on` of a service. Only a service of an environment has them. */
+export function findServiceDefaults(runtime: Reader, scope: Scope, service: string): JsonObject {
+  const found = findEnvironmentOfService(runtime, scope, service);
+  if (found === undefined) return {};
+  const { placesJson } = found.environment;
+  return getServiceDefaults(service, found.group, placesJson === '' ? undefined : JSON.parse(placesJson));
+}
+
+/**
+ * Checks that a service's name, owner and host groups belong to the same environment, or to none. These rules also bind
+ * a caller with `sudo`.
+ *
+ * @param currentOwner - A service that is older than the environment of its name may keep its owner.
+ * @throws {ServiceError} `denied`
+ */
+export function requireOwnEnvironment(
+  runtime: Reader,
+  scope: Scope,
+  { name, definition }: ParsedService,
+  currentOwner: string | undefined,
+): void {
+  const owner = definition.owner.toLowerCase();
+  const refuse = (keyPath: readonly string[], rule: string): never => {
+    throw new ServiceError(name, keyPath, rule, 'denied');
+  };
+  const environment = findEnvironmentOfService(runtime, scope, name)?.group;
+  if (environment !== undefined && owner !== environment && owner !== currentOwner?.toLowerCase())
+    refuse(['owner'], `must be "${environment}", because the service belongs to that environment; omit it`);
+  if (owner !== environment && findTeamOfGroup(runtime, scope, owner) !== undefined)
+    refuse(
+      ['owner'],
+      `is the group "${owner}" of a team, and the service is not of that environment; name the service TEAM-ENVIRONMENT-NAME`,
+    );
+  for (const group of listPlaceGroups(definition.runs_on)) {
+    const ofGroup = findEnvironmentOfName(runtime, scope, group)?.group;
+    if (ofGroup !== undefined && ofGroup !== owner)
+      refuse(['runs_on', 'hosts'], `has the group "${group}", which runs only the services of "${ofGroup}"`);
+  }
+}
