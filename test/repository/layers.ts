@@ -336,6 +336,7 @@ export const requestLayers: readonly string[] = [
   'effect-steps.ts',
   'login',
   'services',
+  'teams',
   'inventory',
   'sources',
   'routing',

@@ -48,6 +48,11 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'mocks',
+    path: 'test/integration/access/teams/read-cost.slow.test.ts',
+    because: "counts a request's accesses to the real state",
+  },
+  {
+    rule: 'mocks',
     path: 'packages/client/src/http-batch.test.ts',
     because: 'tells two fixed timers apart without asserting speed',
   },

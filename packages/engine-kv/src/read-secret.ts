@@ -68,7 +68,7 @@ function locateVersion(call: Call, request: VersionRequest): LocatedVersion {
   return { path, version, key, revision };
 }
 
-/** A team shows its members the names of a protected secret's fields. Custom metadata can have values, so it is omitted. */
+/** A team shows members the field names of a protected secret, but not its custom metadata, which can have values. */
 function readVisibleSettings(
   { state, caller, mount }: Call,
   path: string,

@@ -13,6 +13,7 @@ const createToken = (fields: object = {}): Promise<TestClient> => root.createTok
 
 describe.each([
   ['LIST', 'sys/services', 'sys/services/'],
+  ['LIST', 'sys/teams', 'sys/teams/'],
   ['GET', 'sys/service-health', 'sys/service-health'],
   ['GET', 'sys/service-health/', 'sys/services/*'],
   ['GET', 'sys/history/?path=sys/policy/default', 'sys/history'],

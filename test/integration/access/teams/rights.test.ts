@@ -262,10 +262,8 @@ test('adopts an earlier team without interrupting its service', async () => {
 
 test('undoes no removal and no protection in a restore', async () => {
   const shop = await createShop(node, 'restored');
-  const [leaver, promoted] = [
-    await shop.addPerson('leaver', 'shop-members'),
-    await shop.addPerson('promoted', 'shop-members'),
-  ];
+  const leaver = await shop.addPerson('leaver', 'shop-members');
+  const promoted = await shop.addPerson('promoted', 'shop-members');
   for (const name of ['dev', 'staging']) await shop.lead.write(`secret/data/shop/${name}/a`, { data: { a: 'b' } });
   const { bytes } = await node.client.call('GET', 'sys/storage/raft/snapshot');
   await changeMembers(node, shop.admin, 'shop-members', {

@@ -61,7 +61,7 @@ export async function grantAccess({ lead, member }: Pick<Shop, 'lead' | 'member'
 
 export const defaultEnvironments = { dev: { open: true }, staging: { open: true }, production: {} } as const;
 
-/** Writes the team `shop` with its default environments and `changes`, and returns the status and the response's text. */
+/** Writes the team `shop` with its default environments and `changes`, and returns the status and the body. */
 export async function setEnvironments(session: TestClient, changes: object): Promise<string> {
   const body = { environments: { ...defaultEnvironments, ...changes } };
   const { status, text } = await session.call('POST', 'sys/teams/shop', { body });

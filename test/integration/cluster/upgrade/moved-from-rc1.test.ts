@@ -100,11 +100,12 @@ describe('a cluster that has finished its move', () => {
     for (const [path, data] of [
       ['sys/services/a', { owner: 'shop', runs_on: place }],
       ['sys/service-owners/shop', { runs_on: [place] }],
-      ['sys/teams/shop', {}],
     ] as const) {
       const writing = node.send({ operation: 'write', path, data, token: recording.rootToken });
       await expect(writing).rejects.toThrow('a list of events in a place needs a finished upgrade');
     }
+    const team = node.send({ operation: 'write', path: 'sys/teams/shop', data: {}, token: recording.rootToken });
+    await expect(team).rejects.toThrow('a team needs a finished upgrade');
   });
 
   test('finishes the upgrade to this build', async () => {

@@ -22,7 +22,8 @@ async function logIn(name: string, policies: readonly string[] = []) {
 
 const founder = await logIn('founder', ['admin']);
 const created = await founder.run('team create shop');
-const [lead, member] = [await logIn('ann'), await logIn('mia')];
+const lead = await logIn('ann');
+const member = await logIn('mia');
 await changeMembers(node, root, 'shop-leads', { added: [lead.entityId] });
 await changeMembers(node, root, 'shop-members', { added: [member.entityId] });
 const readEnvironments = (team = 'shop') => root.read(`sys/teams/${team}`, 'data.environments');

@@ -15,7 +15,7 @@ import { OwnerDenialError } from '../service-grants.ts';
 import type { Authorizer } from '../runtime-interfaces.ts';
 import { rootScope } from '../scope.ts';
 import type { CanonicalRequestTarget } from '../resolution.ts';
-import { explainTeamDenial } from '../teams/explain-denial.ts';
+import { explainTeamDenial } from './team-denials.ts';
 
 /** The capabilities that a request requires, and the caller's ACL. */
 export interface AccessCheck {

@@ -8,7 +8,7 @@ import { useResolutionMs } from '../../../../apply/inventory/limits.ts';
 import { requestPathSegmentsMax } from '../../../../limits.ts';
 import { resolveKvPath } from '../../../../request/routing/kv-path.ts';
 import { findValidToken } from '../../../../request/authorize/authenticate.ts';
-import { explainTeamDenial } from '../../../../request/teams/explain-denial.ts';
+import { explainTeamDenial } from '../../../../request/authorize/team-denials.ts';
 import { findNodeRoute } from '../../../../request/node-route.ts';
 import { canonicalizePath, canonicalizeRequestTarget } from '../../../../request/routing/canonicalize.ts';
 import { descendByPath } from '../../../../request/routing/resolve-scope.ts';
