@@ -41,6 +41,7 @@ test('creates a team with the mounts that its services and hosts need', async ()
   expect(await member.run('apply --yes', { services })).toMatch(/^0/);
   expect(await member.run('host invite --group shop-staging web-1')).toMatch(/^0/);
   expect(await founder.run('team create shop')).toContain('already exists');
+  expect(await founder.run('team create web --trust-domain example.org')).toContain('is already lockstep.internal');
   expect(await member.run('team list')).toMatch(/shop +member +dev, staging, production \(protected\)/);
 });
 
@@ -68,13 +69,28 @@ test("runs a member's commands in an open environment, and names the way into a 
   expect(await member.run('host invite --group shop-production web-2')).toContain('the leads manage');
 });
 
+test("revokes a lease of an open environment's role", async () => {
+  expect(await member.run('lease revoke database/creds/shop-staging/id')).toMatch(/^0/);
+  expect(await member.run('lease revoke database/creds/shop-production/id')).toContain('lockstep access request');
+});
+
+test('reports an outdated object in doctor, and repairs it', async () => {
+  const membersId = String(await root.read('identity/group/name/shop-members', 'data.id'));
+  await changeMembers(node, root, 'shop-dev', { removed: [membersId] });
+  const finding = 'the team "shop" has outdated objects: identity/group/name/shop-dev';
+  expect((await lockstep('doctor')).out).toContain(finding);
+  expect(await lead.run('team set shop')).toMatch(/^0/);
+  expect((await lockstep('doctor')).out).not.toContain(finding);
+});
+
 test('adds, changes and deletes an environment', async () => {
   expect(await lead.run('team set shop qa --open')).toContain('lockstep team set shop qa --add');
   expect(await lead.run('team set shop qa --add --github acme/shop@main --kubernetes qa')).toBe(
     '0 Success! shop-qa is protected.\n',
   );
   expect(await lead.run('team set shop qa --open --remove --kubernetes qa --hosts shop-qa-*')).toMatch(/^0/);
-  expect(await lead.run('team set shop qa --hosts web')).toContain('needs sudo');
+  for (const place of ['--hosts web', '--kubernetes qa --mount eu'])
+    expect(await lead.run(`team set shop qa ${place}`)).toContain('needs sudo');
   expect(
     await founder.run('team set shop qa --token-max-ttl 1h --policy admin --service a --token-bound-cidr 10.0.0.0/8'),
   ).toMatch(/^0/);
@@ -88,7 +104,6 @@ test('adds, changes and deletes an environment', async () => {
   });
   expect(await founder.run('team set shop qa --delete')).toMatch(/^0/);
   expect(await readEnvironments()).not.toHaveProperty('qa');
-  expect(await lead.run('team set shop')).toMatch(/^0/);
 });
 
 test('lists what members have read, and the hosts, when it protects an environment', async () => {
