@@ -94,7 +94,7 @@ describe('a cluster that has finished its move', () => {
     await expectRecordedResponses(node);
   });
 
-  test('stores no place with events before it finishes the upgrade', async () => {
+  test('stores no place with events, and no team, before it finishes the upgrade', async () => {
     const node = await play({ directory: createDirectory(), from: 'the first entry' });
     const place = { github: { repository: 'acme/shop', branch: 'main', events: ['push'] } };
     for (const [path, data] of [
@@ -104,6 +104,8 @@ describe('a cluster that has finished its move', () => {
       const writing = node.send({ operation: 'write', path, data, token: recording.rootToken });
       await expect(writing).rejects.toThrow('a list of events in a place needs a finished upgrade');
     }
+    const team = node.send({ operation: 'write', path: 'sys/teams/shop', data: {}, token: recording.rootToken });
+    await expect(team).rejects.toThrow('a team needs a finished upgrade');
   });
 
   test('finishes the upgrade to this build', async () => {
