@@ -125,7 +125,10 @@ const secretRoutes: readonly Route<KvFact>[] = [
     summary: 'Write an earlier version of a secret again, as the newest',
     fields: {
       path: pathField,
-      version: integerField({ description: 'Version to restore', required: true, min: 1 }),
+      version: integerField({
+        description: 'Version to restore. The default is the one before the newest, unless the newest is a rollback',
+        min: 1,
+      }),
       options: writeFields.options,
     },
     authorizedAs: describeRollback,

@@ -6,7 +6,10 @@ export interface Author {
   /** The display name of the token. */
   readonly actor: string;
   readonly entityId: string;
-  /** `update` or `patch`. The first version is reported as `create`. */
+  /**
+   * `update`, `patch`, or since fact version 15 `rollback`, which is reported as `update`. The first version is reported
+   * as `create`.
+   */
   readonly operation: string;
 }
 export const authorCodec: wire.MessageCodec<Author> = /* @__PURE__ */ wire.createMessageCodec(

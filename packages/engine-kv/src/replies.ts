@@ -2,6 +2,7 @@ import { formatGoDuration } from '@lockstep/contract/duration';
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
+import { getReportedAuthor } from './author.ts';
 import type { SecretMetadata, SecretSettings, SecretVersion } from './facts.generated.ts';
 import { findRotationDueMs } from './rotation.ts';
 
@@ -27,10 +28,11 @@ export function formatSecretMetadata(metadata: SecretMetadata, settings: SecretS
   };
 }
 
-function formatAuthor({ version, author }: SecretVersion): JsonObject {
+function formatAuthor(written: SecretVersion): JsonObject {
+  const author = getReportedAuthor(written);
   if (author === undefined) return {};
   const { actor, entityId } = author;
-  const operation = version === 1 ? 'create' : author.operation;
+  const operation = written.version === 1 ? 'create' : author.operation;
   return { created_by: { actor, operation, ...(entityId === '' ? {} : { entity_id: entityId }) } };
 }
 

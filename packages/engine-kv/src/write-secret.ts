@@ -1,11 +1,11 @@
-import { nameAuthor } from '@lockstep/contract/author';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField } from '@lockstep/contract/fields';
 import type { ReferringSecret } from '@lockstep/contract/field-references';
 import type { JsonObject } from '@lockstep/contract/json';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
-import type { Author, KvFact } from './facts.generated.ts';
+import { describeAuthor, isRollbackVersion, rollbackFactVersion, type WriteOperation } from './author.ts';
+import type { KvFact } from './facts.generated.ts';
 import { requireSecretVersion, requireVersionReferences } from './read-secret.ts';
 import {
   isDeletedOrDestroyed,
@@ -37,8 +37,6 @@ export interface WriteRequest {
   readonly data: JsonObject | null | undefined;
   readonly references?: JsonObject | undefined;
   readonly options: JsonObject;
-  /** True if `data` is that of a version which the client chose by its number. */
-  readonly isRollback?: boolean;
 }
 
 /**
@@ -48,14 +46,19 @@ export interface WriteRequest {
 export function writeSecret(call: Call, request: WriteRequest): WriteDecision {
   const path = requireSecretPath(request.path);
   const version = resolveWrite(call, path, { data: requireData(request), references: request.references });
-  return replaceSecret(call, request, version);
+  return replaceSecret(call, request, version, 'update');
 }
 
-function replaceSecret(call: Call, request: Omit<WriteRequest, 'data'>, version: NewVersion): WriteDecision {
+function replaceSecret(
+  call: Call,
+  request: Omit<WriteRequest, 'data'>,
+  version: NewVersion,
+  operation: 'update' | 'rollback',
+): WriteDecision {
   // If the secret is moved away meanwhile, this write needs the `create` capability and must be authorized again. The
   // existence check alone notices only the first move from a path.
   dependOnMoves(call.state, requireSecretPath(request.path));
-  return decideWrite(call, request, version, 'update');
+  return decideWrite(call, request, version, operation);
 }
 
 /** Creates a new version by patching the latest one (RFC 7396). Throws `not-found` if it is missing or deleted. */
@@ -74,15 +77,35 @@ export function patchSecret(call: Call, request: WriteRequest): WriteDecision {
 }
 
 export interface RollbackRequest extends Omit<WriteRequest, 'data' | 'references'> {
-  readonly version: number;
+  /** The default is the version before the newest. */
+  readonly version: number | undefined;
 }
 
 /** Writes an earlier version again, with its references. Throws `not-found` if that version is missing or deleted. */
 export function rollBackSecret(call: Call, request: RollbackRequest): WriteDecision {
-  const { path, version } = request;
-  const found = findReadableVersion(call, requireSecretPath(path), version);
+  const path = requireSecretPath(request.path);
+  const version = request.version ?? requirePrecedingVersion(call, path);
+  const found = findReadableVersion(call, path, version);
   if (found === undefined) throw createUnavailableVersionError(call, path, version);
-  return replaceSecret(call, { ...request, isRollback: true }, { ...found, warnings: [] });
+  return replaceSecret(call, request, { ...found, warnings: [] }, 'rollback');
+}
+
+/**
+ * Returns the version before the newest, unless the newest is a rollback. Going back by one would then restore the
+ * undone write, and going further would surprise the second of two people who react to the same incident.
+ */
+function requirePrecedingVersion({ state, mount, factVersion }: Call, path: string): number {
+  const name = mount.path + path;
+  const newest = readMetadata(state, path)?.versions.at(-1);
+  if (newest === undefined) throw new LockstepError('not-found', `the secret ${name} does not exist`);
+  const refuse = (message: string): never => {
+    throw new LockstepError('failed-precondition', message);
+  };
+  if (newest.version === 1) refuse(`${name} has no version before 1`);
+  if (factVersion < rollbackFactVersion) refuse('name the version to restore, or first run lockstep upgrade finish');
+  if (isRollbackVersion(newest))
+    refuse(`version ${newest.version} of ${name} is already a rollback; name the version to restore`);
+  return newest.version - 1;
 }
 
 /** Says why a version cannot be restored, and what the client can do instead. */
@@ -111,10 +134,11 @@ function createUnavailableVersionError({ state, mount }: Call, path: string, ver
 /** Returns the write that has the same effect as a rollback. */
 export function describeRollback(
   call: Call,
-  { path = '', version = 0, options = {} }: Partial<RollbackRequest>,
+  { path = '', version, options = {} }: Partial<RollbackRequest>,
 ): ImpliedRequest {
+  const getVersion = (): number => version ?? (readMetadata(call.state, path)?.currentVersion ?? 0) - 1;
   const readBody = (): JsonObject => ({
-    data: findReadableVersion(call, path, version)?.fields ?? {},
+    data: findReadableVersion(call, path, getVersion())?.fields ?? {},
     ...(Object.keys(options).length === 0 ? {} : { options }),
   });
   return { capability: 'update', path: `data/${path}`, readBody };
@@ -128,15 +152,11 @@ function findReadableVersion({ state, now }: Call, path: string, version: number
   return stored && { fields: decodeSecret(stored), references: readReferences(state, path, found) };
 }
 
-function describeAuthor({ caller }: Call, operation: 'update' | 'patch'): Author | undefined {
-  return caller && { ...nameAuthor(caller), operation };
-}
-
 function decideWrite(
   call: Call,
-  { path, options, isRollback }: Omit<WriteRequest, 'data'>,
+  { path, options }: Omit<WriteRequest, 'data'>,
   { fields: data, references, warnings }: NewVersion,
-  operation: 'update' | 'patch',
+  operation: WriteOperation,
 ): WriteDecision {
   const encoded = encodeSecret(data);
   const encodedReferences = encodeReferences(references);
@@ -163,7 +183,7 @@ function decideWrite(
   const isForced = forceField.parse('options.force', options['force'] ?? false);
   // Vault's CLI rolls back by reading a version, and writing it with check-and-set.
   const mayBeRollback = (): boolean =>
-    isRollback === true || (options['cas'] !== undefined && hasDataCapability(call, path, 'read'));
+    operation === 'rollback' || (options['cas'] !== undefined && hasDataCapability(call, path, 'read'));
   const pendingCheck = checkRequiredFields(call, { path, data, isForced, mayBeRollback });
   // A write that needs no check is decided without a promise.
   return pendingCheck === undefined ? decide() : pendingCheck.then(decide);

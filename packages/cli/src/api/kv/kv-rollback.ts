@@ -18,15 +18,18 @@ import {
 import { formatSecretBody, readVersionWithReferences } from './kv-versions.ts';
 
 interface RollbackOptions extends KvWriteOptions, GlobalOptions {
-  readonly version: number;
+  readonly version?: number;
 }
+
+type VersionOptions = RollbackOptions & { readonly version: number };
 
 /** Builds the `lockstep kv rollback` command. Unlike Vault's, it needs no read access. */
 export function buildKvRollbackCommand(connect: SessionFactory): Command {
   return createKvSubcommand('rollback', 'write an earlier version again, as the newest', [
+    'lockstep kv rollback secret/app/db',
     'lockstep kv rollback --version=2 secret/app/db',
   ])
-    .requiredOption('--version <number>', 'the version to restore', parseWholeNumber)
+    .option('--version <number>', 'the version to restore (default: the one before the newest)', parseWholeNumber)
     .option('--cas <version>', 'only if this is the newest version', parseWholeNumber)
     .option('--force', forceHelp)
     .action(async (path: string, _options: object, self: Command) => {
@@ -39,21 +42,39 @@ export function buildKvRollbackCommand(connect: SessionFactory): Command {
       const response = await session.api
         .call('write', location.path('rollback'), { version, ...formatWriteOptions(options) })
         .catch((error: unknown) => {
+          if (!(error instanceof CliError)) throw error;
+          if (version === undefined) throw explainMissingVersion(error, location, options);
           // Vault lacks the route, and a policy that was written for Vault does not grant its path.
-          if (!(error instanceof CliError) || ![403, 404, 405].includes(error.status ?? 0)) throw error;
+          if (![403, 404, 405].includes(error.status ?? 0)) throw error;
           if (error.code === 'not-found')
-            throw createUnavailableError(error.message, location, options, error.subcode === 'deleted-version');
-          return rewriteVersion(session, location, options, error);
+            throw createUnavailableError(
+              error.message,
+              location,
+              { ...options, version },
+              error.subcode === 'deleted-version',
+            );
+          return rewriteVersion(session, location, { ...options, version }, error);
         });
+      // The server has checked that no other write came between.
+      const written = Number(response.data?.['version']);
+      if (version === undefined && written > 2)
+        session.terminal.printError(`Restored version ${written - 2} as version ${written}.\n`);
       printResponse(session.terminal, response, { format: session.format, done: '' });
     });
+}
+
+/** Adds the next step to the refusal of a rollback without `--version`. */
+function explainMissingVersion(error: CliError, location: KvLocation, options: RollbackOptions): CliError {
+  if (![400, 404, 405].includes(error.status ?? 0)) return error;
+  const history = formatSuggestedCommand('kv history', options, [location.path('')]);
+  return new CliError(error.exitCode, error.message, `To choose a version for --version, run: ${history}`);
 }
 
 /** Reads a version and writes it again, as Vault's CLI does. Throws `refusal` if the client may not read it. */
 async function rewriteVersion(
   { api }: CommandSession,
   location: KvLocation,
-  options: RollbackOptions,
+  options: VersionOptions,
   refusal: CliError,
 ): ReturnType<CommandSession['api']['call']> {
   const read = (version?: number) =>
@@ -78,7 +99,7 @@ async function rewriteVersion(
 function createUnavailableError(
   message: string,
   location: KvLocation,
-  options: RollbackOptions,
+  options: VersionOptions,
   isDeleted: boolean,
 ): CliError {
   const path = location.path('');
