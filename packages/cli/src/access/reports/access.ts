@@ -53,7 +53,7 @@ function show(connect: SessionFactory): Command {
     .action(async (argument: string, options: ReportOptions, self: Command) => {
       const session = connect(self);
       const name = await readNameArgument(session.terminal, argument);
-      const report = await readAccessReport<LookupReport>(session, 'lookup', { name }, options);
+      const report = await readAccessReport<LookupReport>(session, 'lookup', { name, copies: 'current' }, options);
       if (report.kind === 'path') return printReport(session, report, formatPathReport(report));
       const can = session.format === 'json' ? report.can : selectShownRules(report);
       printReport(session, { ...report, can }, formatPrincipalReport(report));
@@ -92,9 +92,11 @@ function tighten(connect: SessionFactory): Command {
 }
 
 function outdated(connect: SessionFactory): Command {
-  return createReportCommand('outdated', 'list the readers of a secret that have not read its current version', [
-    'lockstep access outdated --since=30d secret/orders/stripe',
-  ])
+  return createReportCommand(
+    'outdated',
+    'list the readers and the other secrets that still have an old value of a secret',
+    ['lockstep access outdated --since=30d secret/orders/stripe'],
+  )
     .argument('<path>', 'a secret in a KV version 2 mount')
     .addOption(createWaitOption('every recorded reader has the current version'))
     .addHelpText(
@@ -104,14 +106,12 @@ function outdated(connect: SessionFactory): Command {
     .action(async (path: string, options: ReportOptions & WaitOptions, self: Command) => {
       const session = connect(self);
       await runCheck(session.exitWith, async () => {
-        const report = await new Wait(session.terminal, options).read(
-          session.api,
-          (api) => readAccessReport<PathReport>({ ...session, api }, 'path', { path }, options),
-          ({ current_version: version }) =>
-            version === null || version.not_read_by.total === 0
-              ? undefined
-              : `${version.not_read_by.total} of the readers may lack the current version`,
-        );
+        const wait = new Wait(session.terminal, options);
+        const read = (fields: JsonObject) => (api: CommandSession['api']) =>
+          readAccessReport<PathReport>({ ...session, api }, 'path', { path, ...fields }, options);
+        // A copy does not change by itself, so only the readers are awaited, and the search runs once.
+        if (options.wait !== undefined) await wait.read(session.api, read({}), describeOutdatedReaders);
+        const report = await wait.read(session.api, read({ copies: 'replaced' }));
         const {
           can: _can,
           did: _did,
@@ -124,10 +124,18 @@ function outdated(connect: SessionFactory): Command {
         if (current === null)
           throw createLocalError(`there is no versioned secret at ${report.namespace}${report.path}`);
         printReport(session, summary, formatOutdatedReaders(report, current));
-        if (current.not_read_by.total > 0) return 'found';
-        return report.evidence.is_complete && !report.is_restricted ? 'none' : 'unknown';
+        const { total = 0, gaps = [] } = report.copies ?? {};
+        if (current.not_read_by.total + total > 0) return 'found';
+        // The other gaps are permanent for a reviewer, who may read no secret, and after an old version is destroyed.
+        const isInterrupted = gaps.includes('limit') || gaps.includes('quota');
+        return report.evidence.is_complete && !report.is_restricted && !isInterrupted ? 'none' : 'unknown';
       });
     });
+}
+
+function describeOutdatedReaders({ current_version: version }: PathReport): string | undefined {
+  const count = version?.not_read_by.total ?? 0;
+  return count === 0 ? undefined : `${count} of the readers may lack the current version`;
 }
 
 function createReportCommand(

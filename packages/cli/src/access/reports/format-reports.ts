@@ -11,6 +11,7 @@ import type {
   UnusedObject,
   UnusedReport,
 } from '@lockstep/reports/access-reports';
+import { formatCopies, formatRemainingValues } from './format-copies.ts';
 import {
   callerColumns,
   type Columns,
@@ -45,6 +46,7 @@ export function formatPathReport(report: PathReport): string {
     formatSection('Administrators', report.administrators, { ...grantColumns, Capabilities: () => '' }, ({ step }) =>
       listStepLines(step),
     ),
+    formatCopies(report),
     formatLimits(report),
   ].join('');
 }
@@ -88,7 +90,9 @@ export function formatOutdatedReaders(report: PathReport, current: NonNullable<P
       ? `Every recorded reader has read ${subject}`
       : `${formatCount(readers.total, 'caller')} may still lack ${subject}`;
   return [
-    formatLines([`${answer}${qualify(report)}.`, describePath(report)]),
+    formatLines([`${answer}${qualify(report)}.`]),
+    formatRemainingValues(report),
+    formatLines([describePath(report)]),
     formatSection('Outdated readers', readers, { ...buildUseColumns(name), Capability: () => '' }),
     `\n${formatEvidence(report)}`,
   ].join('');
