@@ -59,7 +59,7 @@ export async function warnOfUnrestoredVersions(
  *
  * @returns An empty object if the path does not exist, and undefined if it cannot be read.
  */
-async function readIfAllowed(
+export async function readIfAllowed(
   session: CommandSession,
   paths: readonly string[],
   version?: number,

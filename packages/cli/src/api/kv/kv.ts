@@ -36,7 +36,7 @@ import {
   formatWriteOptions,
   type KvWriteOptions,
 } from './kv-path.ts';
-import { buildKvCopyCommand } from './kv-copy.ts';
+import { buildKvCopyCommand, buildKvMoveCommand } from './kv-copy.ts';
 import { buildKvDiffCommand } from './kv-diff.ts';
 import { buildKvEditCommand } from './kv-edit.ts';
 import { buildKvHistoryCommand } from './kv-history.ts';
@@ -74,8 +74,8 @@ export function buildKvCommand(connectToCluster: SessionFactory): Command {
     .addCommand(versionsCommand(connect, 'undelete', 'restore deleted versions'))
     .addCommand(addImpactOptions(versionsCommand(connect, 'destroy', 'permanently remove the data of versions')))
     .addCommand(buildKvRollbackCommand(connect))
-    .addCommand(addImpactOptions(buildKvCopyCommand(connect, 'move')))
-    .addCommand(buildKvCopyCommand(connect, 'copy'))
+    .addCommand(addImpactOptions(buildKvMoveCommand(connect)))
+    .addCommand(buildKvCopyCommand(connect))
     .addCommand(buildKvMetadataCommand(connect))
     .addCommand(enableVersioning(connect));
 }
