@@ -1,6 +1,7 @@
 import type { SecretCopies, ValueHolder } from '@lockstep/contract/inventory';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { ReadableState } from '@lockstep/contract/state';
+import { isRollbackVersion } from './author.ts';
 import { copySourcesPrefix, findUntracedMs, lineagePrefix, parseCopySourcesKey, readCopySources } from './lineage.ts';
 import { readMetadata } from './records.ts';
 
@@ -87,7 +88,7 @@ class CopyGraph implements SecretCopies {
 
   /**
    * Returns when the oldest values in a version were written, or 0 if that is unknown. A patch keeps the other fields
-   * of the previous version.
+   * of the previous version, and a rollback has those of any earlier one.
    *
    * @param moved - `start`, and the paths to which its secret was moved.
    */
@@ -98,7 +99,8 @@ class CopyGraph implements SecretCopies {
     if (current === undefined) return writtenMs >= (metadata?.createdMs ?? Infinity) ? writtenMs : 0;
     const earlier = metadata?.versions.filter(({ createdMs }) => createdMs <= writtenMs) ?? [];
     if (earlier.length > 0 && earlier.at(-1)?.createdMs !== writtenMs) return writtenMs;
-    return earlier.findLast(({ author }) => author?.operation !== 'patch')?.createdMs ?? 0;
+    const base = earlier.findLast(({ author }) => author?.operation !== 'patch');
+    return base === undefined || isRollbackVersion(base) ? 0 : base.createdMs;
   }
 
   #exists({ name, createdMs }: Placement): boolean {

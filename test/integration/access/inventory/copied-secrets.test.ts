@@ -111,6 +111,17 @@ test('a patch of a copy keeps the copied values', async () => {
   expect(await listReaders('kv/template')).toEqual(['eve kv/data/patched']);
 });
 
+test('a rollback of a copy restores the copied values', async () => {
+  const max = await logIn('max');
+  await put('kv/data/original');
+  await root.write('kv/copy/original', { to: 'restored' });
+  await put('kv/data/restored');
+  node.advance(10);
+  await root.write('kv/rollback/restored', {});
+  await max.read('kv/data/restored');
+  expect(await listExposed(max.entityId)).toEqual(['kv/data/original', 'kv/data/restored']);
+});
+
 test('a report does not name a path that its client cannot read', async () => {
   const joe = await logIn('joe');
   await put('kv/data/hidden');
