@@ -1,5 +1,6 @@
 import { accessBenchmark } from './access/bench-access.ts';
 import { containBenchmark } from './access/bench-contain.ts';
+import { copiesBenchmark } from './access/bench-copies.ts';
 import { aimsBenchmark } from './aims.ts';
 import { allocationBenchmark } from './allocation/bench-allocation.ts';
 import { costBenchmark } from './cost/bench-cost.ts';
@@ -20,6 +21,7 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
   ...scaleBenchmarks,
   access: accessBenchmark,
   contain: containBenchmark,
+  copies: copiesBenchmark,
   aims: aimsBenchmark,
   allocation: allocationBenchmark,
   cost: costBenchmark,

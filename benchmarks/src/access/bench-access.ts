@@ -133,7 +133,7 @@ function plan(leader: TestNode, policies: number, changed: number): void {
 }
 
 /** Runs the steps against the leader, because a delay of its event loop causes an election. */
-async function measureSteps(
+export async function measureSteps(
   cluster: TestCluster,
   steps: readonly Step[],
   report: (line: string) => void,
