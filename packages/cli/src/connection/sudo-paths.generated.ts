@@ -173,5 +173,6 @@ export const sudoPaths: readonly (readonly [string, string])[] = [
   ['write', 'sys/storage/raft/remove-peer'],
   ['write', 'sys/storage/raft/snapshot'],
   ['write', 'sys/storage/raft/snapshot-force'],
+  ['delete', 'sys/teams/{name}'],
   ['write', 'transit/import/keys/{name}'],
 ];

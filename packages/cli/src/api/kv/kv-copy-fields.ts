@@ -12,6 +12,7 @@ import {
 } from '@lockstep/contract/field-references';
 import { getObjectField } from '@lockstep/contract/json';
 import { listChangedFields } from '@lockstep/service/field-changes';
+import { getTeamPath, parseOwnedPath } from '@lockstep/service/team-names';
 import type { GlobalOptions } from '../../connection/settings.ts';
 import type { CommandSession } from '../../program/command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../../program/failure.ts';
@@ -41,6 +42,7 @@ export async function copyFields(session: CommandSession, paths: CopyPaths, opti
   // The preview would show the stored values, and omit the reads.
   if (settings.preview !== undefined)
     throw createLocalError('--field sends several requests, so it cannot be previewed');
+  if (settings.wrapTtl !== undefined) throw createLocalError('--field returns no secret to wrap', 'Remove --wrap-ttl.');
   if (options.version === 0) throw createLocalError('--version must be at least 1');
   const source = await resolveKvLocation(session, paths.path, options);
   const target = await resolveKvLocation(session, paths.target, options);
@@ -65,7 +67,7 @@ export async function copyFields(session: CommandSession, paths: CopyPaths, opti
     ...formatSecretBody(after, before.references),
     ...formatWriteOptions({ ...options, cas: before.version }),
   };
-  const response = isChanged ? await api.forLookup().call('write', target.path('data'), body) : undefined;
+  const response = isChanged ? await api.call('write', target.path('data'), body) : undefined;
   const version = Number(response?.data?.['version'] ?? before.version);
 
   const origin = `from version ${from.version}${author === undefined ? '' : `, by ${author}`}`;
@@ -173,9 +175,9 @@ async function findProtection(
   session: CommandSession,
   location: KvLocation,
 ): Promise<'open' | 'protected' | undefined> {
-  const [, team, name] = /^secret\/(\w+)\/(\w+)(?:\/|$)/.exec(location.path('')) ?? [];
-  if (location.mount !== 'secret' || team === undefined || name === undefined) return undefined;
-  const record = (await readIfAllowed(session, [`sys/teams/${team}`])) ?? {};
-  const environment = getObjectField(getObjectField(record, 'environments') ?? {}, name);
+  const owner = parseOwnedPath(location.path('data'));
+  if (owner === undefined) return undefined;
+  const record = (await readIfAllowed(session, [getTeamPath(owner.team)])) ?? {};
+  const environment = getObjectField(getObjectField(record, 'environments') ?? {}, owner.environment);
   return environment && (environment['open'] === true ? 'open' : 'protected');
 }

@@ -1,4 +1,5 @@
 // Comparing environments, promoting fields, undoing that, and finding where a value remains.
+import { createShop } from '@lockstep/test/integration/access/teams/teams.fixture';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import { grantPolicy } from '@lockstep/test/support/tenants.fixture';
 import { afterAll, describe, expect, test } from 'vitest';
@@ -213,4 +214,40 @@ test('access lists copies, and access outdated fails without waiting while an ol
     code: 0,
     out: expect.stringContaining('No other secret in secret/mailer/ contains one of its old values.'),
   });
+});
+
+test("a team's lead promotes a field, and a member compares only what she may read", async () => {
+  const { admin, lead, member } = await createShop(root, 'teams');
+  const inTeam = (line: string, { token }: typeof lead) => lockstep(`${line} --namespace=teams`, token);
+  const paths = 'secret/shop/staging/orders secret/shop/production/orders';
+  await member.write('secret/data/shop/staging/orders', { data: { SEARCH_URL: 'https://search.example.com' } });
+  await lead.write('secret/data/shop/production/orders', { data: { KEY: 'live' } });
+  expect((await inTeam('kv diff secret/shop/staging secret/shop/production', member)).out).toContain('Only the names');
+  expect((await inTeam(`kv copy --field=SEARCH_URL ${paths}`, member)).code).toBe(2);
+  expect((await inTeam(`kv copy --field=SEARCH_URL ${paths}`, lead)).out).toMatch(
+    /^Copied SEARCH_URL from version 1, by \S*mia\. Every member can read that source\.\n/,
+  );
+  const toOpen = await inTeam('kv copy --field=SEARCH_URL secret/shop/staging/orders secret/shop/dev/orders', member);
+  expect(toOpen.out).toMatch(/mia\.\nCreated/);
+
+  const listCopies = async (client: typeof lead): Promise<string> =>
+    (await inTeam('access secret/shop/staging/orders', client)).out;
+  expect(await listCopies(lead)).toMatch(/dev\/orders#SEARCH_URL.*production\/orders#SEARCH_URL/s);
+  expect(await listCopies(lead)).not.toContain('skipped');
+  expect(await listCopies(member)).toMatch(
+    /Copies in teams\/secret\/shop\/ \(1\).*skipped any secrets that you may not read/s,
+  );
+  const { id } = await member.write<{ id: string }>('sys/access-requests', {
+    group: 'shop-production',
+    reason: 'Repair',
+  });
+  await lead.write(`sys/access-requests/${id}/approve`, {});
+  expect(await listCopies(member)).toContain('production/orders#SEARCH_URL');
+  await lead.write(`sys/access-requests/${id}/revoke`, {});
+  expect(await listCopies(member)).not.toContain('production/orders');
+
+  expect(await inTeam('kv rollback secret/shop/production/orders', lead)).toMatchObject({ code: 0 });
+  for (const line of ['move secret/shop/dev/orders secret/shop/dev/api', 'destroy --versions=1 secret/shop/dev/api'])
+    expect(await inTeam(`kv ${line}`, member)).toMatchObject({ code: 0 });
+  expect(await admin.read('secret/data/shop/production/orders', 'data.data')).toEqual({ KEY: 'live' });
 });

@@ -15,6 +15,8 @@ const valueBytesMin = 12;
 const embeddedLengthMax = 512 * 1024;
 /** Maximum total length of all values. */
 const totalLengthMax = 16 * 1024 * 1024;
+/** Maximum possible passwords that count as values of one text. A text of only URLs would have thousands. */
+const passwordsPerTextMax = 32;
 /** A longer text is searched in overlapping parts of this length, between which the event loop runs. */
 const partLength = 8 * embeddedValueLengthMax;
 
@@ -61,7 +63,8 @@ export class ValueIndex<Origin> {
       byField.set(field, values);
       for (const text of iterateTexts(json)) {
         if (!(await this.#proceed())) return { fields, byField, all };
-        const passwords = text.length <= embeddedValueLengthMax ? listPasswords(text) : [];
+        const passwords =
+          text.length <= embeddedValueLengthMax ? listPasswords(text).slice(0, passwordsPerTextMax) : [];
         for (const value of [text, ...passwords.map((span) => span.value)]) {
           if (Buffer.byteLength(value) < valueBytesMin) continue;
           values.add(value);
