@@ -7,8 +7,8 @@ export interface Author {
   readonly actor: string;
   readonly entityId: string;
   /**
-   * `update`, `patch`, or since fact version 15 `rollback`, which is reported as `update`. The first version is reported
-   * as `create`.
+   * `update`, `patch`, or since fact version 15 `rollback`, which is reported as `update`. The first version is
+   * reported as `create`.
    */
   readonly operation: string;
 }

@@ -1,5 +1,5 @@
-// Compares two versions of secrets for `kv diff`: by their values, or by the names of their fields if the client may see
-// only those.
+// Compares two versions of secrets for `kv diff`: by their values, or by the names of their fields if the client may
+// see only those.
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField } from '@lockstep/contract/json';
 import { classifyFieldChange, listChangedFields } from '@lockstep/service/field-changes';

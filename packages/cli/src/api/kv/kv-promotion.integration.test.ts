@@ -243,7 +243,7 @@ test("a team's lead promotes a field, and a member compares only what she may re
   });
   await lead.write(`sys/access-requests/${id}/approve`, {});
   expect(await listCopies(member)).toContain('production/orders#SEARCH_URL');
-  await lead.write(`sys/access-requests/${id}/revoke`, {});
+  await lead.write(`sys/access-requests/${id}/end`, {});
   expect(await listCopies(member)).not.toContain('production/orders');
 
   expect(await inTeam('kv rollback secret/shop/production/orders', lead)).toMatchObject({ code: 0 });

@@ -1,5 +1,6 @@
-// Finds the fields that contain a value of given KV secrets, the *sources*. It searches the newest version of each secret
-// in a source's top folder, such as `secret/shop/`, which is the team's. It compares on request, and stores nothing.
+// Finds the fields that contain a value of given KV secrets, the *sources*. It searches the newest version of each
+// secret in a source's top folder, such as `secret/shop/`, which is the team's. It compares on request, and stores
+// nothing.
 //
 // Invariants:
 // - The result depends on no value that the client may not read (`client-reader.ts`), and contains no value.
