@@ -152,6 +152,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // The agent runs on workloads' machines, without server code or native modules.
   agent: [
     'client',
+    'contract/base/backoff',
     'contract/base/command-line',
     'contract/testing/cpu-time.fixture',
     'contract/base/duration',

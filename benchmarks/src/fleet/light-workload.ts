@@ -2,7 +2,7 @@ import { createLoggedHealth, type ItemHealth } from '@lockstep/agent/workload/it
 import type { AgentContext } from '@lockstep/agent/workload/context';
 import { WorkloadCredentials } from '@lockstep/agent/workload/credentials';
 import type { SourceValue, ValueSource } from '@lockstep/agent/workload/source-value';
-import { deliveryDelayMs } from '@lockstep/agent/workload/workload';
+import { deliveryDelayMs } from '@lockstep/agent/workload/limits';
 import type { PinnedSecret, WorkloadOptions, WorkloadStatus, StartedWorkload } from '@lockstep/agent/workload/options';
 import { formatRetainedVersion } from '@lockstep/service/retained-version';
 import { requireStringField } from '@lockstep/test/support/require-string-field';

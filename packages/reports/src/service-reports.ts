@@ -75,6 +75,8 @@ export type ServiceDelivery = Pick<ServiceDefinition, 'env_from' | 'require'> & 
   readonly env: NonNullable<ServiceDefinition['env']>;
   /** The definition's files, with each PKI role replaced by the derived one. */
   readonly files: { readonly [name: string]: ServiceFile };
+  /** Set if the definition has `$LOCKSTEP_FILES`. An agent that would not replace it refuses this key. */
+  readonly uses_files_variable?: true;
   /** Null if the namespace has no SPIFFE mount. */
   readonly spiffe: {
     readonly id: string;

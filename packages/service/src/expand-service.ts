@@ -18,7 +18,7 @@ import {
   getSpiffeRolePath,
 } from './names.ts';
 import { type CertificateNeed, type DelegatedAccess, isStoredNeed, listNeeds, type Need } from './needs.ts';
-import type { ParsedService } from './parse-definition.ts';
+import { type ParsedService, usesFilesVariable } from './parse-definition.ts';
 import { getNamedRolePath, listAcceptedKeyTypes, narrowPkiRole } from './pki-role.ts';
 import {
   findWatchedPath,
@@ -110,6 +110,7 @@ export function expandService(
     delivery: {
       ...selectVariables(definition),
       files: Object.fromEntries(files),
+      ...(usesFilesVariable(definition) && { uses_files_variable: true }),
       spiffe:
         spiffe === undefined
           ? null

@@ -3,7 +3,14 @@
 import { fileKeys, parseFiles } from './delivery/parse-files.ts';
 import { ConfigError, parseSettings, type Setting, SettingError } from './delivery/setting.ts';
 import { untrustedCertificatesMax } from './delivery/limits.ts';
-import type { CertificateRequest, FileSource, FileSpec, Mapping } from './delivery/file-spec.ts';
+import {
+  type CertificateRequest,
+  type FileSource,
+  type FileSpec,
+  listRelaySources,
+  type Mapping,
+} from './delivery/file-spec.ts';
+import { refersToFolder } from './delivery/files-variable.ts';
 import { relaysFileName } from './delivery/parse-relay.ts';
 import { parseServiceVariables } from './delivery/parse-variables.ts';
 import type { ServiceDefinition, ServiceFile, ServiceIdentity, ServicePlace } from '@lockstep/reports/service-reports';
@@ -14,6 +21,8 @@ import { type KeyPath, ServiceError } from './service-error.ts';
 
 /** Maximum entries of each of `env`, `allow` and `files`. An agent writes at most 100 files for a workload. */
 const entriesMax = 48;
+
+const builtInFileRule = 'is a file that the agent writes itself; choose another name';
 
 /** A valid definition. */
 export interface ParsedService {
@@ -95,7 +104,10 @@ function parseRoot(root: Setting): Omit<ParsedService, 'name'> {
   const rollout = root.get('rollout').optional;
   if (!('hosts' in place)) rollout?.fail('needs runs_on.hosts, because only agents take part in a rollout');
   requireDistinctFiles(env, files);
-  const specs = files.length === 0 ? [] : parseFiles(root.get('files'), { hasSpiffe: true, hasTokenFile: true });
+  const fileOptions = { hasSpiffe: true, hasTokenFile: true, isService: true };
+  const specs = files.length === 0 ? [] : parseFiles(root.get('files'), fileOptions);
+  if (variables.some(({ kind }) => kind === 'relay') || listRelaySources(specs).length > 0)
+    files.find(([name]) => name === relaysFileName)?.[1].fail(builtInFileRule);
   const sources = specs.flatMap((spec) => listFileSources(spec, root.get('files').get(spec.name)));
   const certificates = sources.filter(({ source }) => source.kind === 'certificate');
   if (new Set(certificates.map(({ source }) => JSON.stringify(source))).size > untrustedCertificatesMax)
@@ -123,6 +135,11 @@ function parseRoot(root: Setting): Omit<ParsedService, 'name'> {
       (list) => list.toSorted((a, b) => compare(a.keyPath.join('/'), b.keyPath.join('/'))),
     ),
   };
+}
+
+/** Reports whether a definition's variables or files have `$LOCKSTEP_FILES`. */
+export function usesFilesVariable({ env, files }: ServiceDefinition): boolean {
+  return refersToFolder(JSON.stringify([env, files]));
 }
 
 const compare = (a: string, b: string): number => Number(a > b) - Number(a < b);
@@ -167,17 +184,16 @@ function parseRollout(rollout: Setting): NonNullable<ServiceDefinition['rollout'
   return { max_parallel: limit.asText(/^([1-9]\d{0,3}|([1-9]\d?|100)%)$/, 'from 1 to 9999, or from 1% to 100%') };
 }
 
-/** An agent writes `env`, `peers`, `relays`, and a file for each prefix. */
+/** An agent writes `env`, `peers`, and a file for each prefix. */
 function requireDistinctFiles(env: ReturnType<Setting['asEntries']>, files: ReturnType<Setting['asEntries']>): void {
   const taken = new Set(['env', 'peers']);
-  if (env.some(([, value]) => value.isMapping && value.get('relay').optional)) taken.add(relaysFileName);
   for (const [prefix, setting] of env.filter(([, value]) => value.isText && !value.asText().includes('#'))) {
     const file = `${prefix.toLowerCase()}.env`;
     if (taken.has(file)) setting.fail(`differs from another prefix only in case, and both would write ${file}`);
     taken.add(file);
   }
   for (const [name, file] of files) {
-    if (taken.has(name)) file.fail('is a file that the agent writes itself; choose another name');
+    if (taken.has(name)) file.fail(builtInFileRule);
     if (file.isMapping) file.get('template_file').optional?.fail('is not available to a service; use template');
     file.allowKeys(serviceFileKeys);
   }
@@ -187,10 +203,15 @@ function listFileSources({ name, sources, format }: FileSpec, file: Setting): re
   return sources.map((source, index) => {
     const sourceName = format.kind === 'template' ? format.sourceNames?.[index] : undefined;
     const setting = sourceName === undefined ? file : file.get('sources').get(sourceName);
+    const keyPath = ['files', name, ...(sourceName === undefined ? [] : ['sources', sourceName])];
+    if (source.kind === 'relay') {
+      const path = requireExactPath(source.rolePath, setting);
+      return { keyPath, path, source: { kind: 'secret', path }, field: undefined, isRelayed: true };
+    }
     const from = setting.isText ? setting : setting.get('from');
     if (source.kind === 'certificate') requireExactNames(source, setting);
     return {
-      keyPath: ['files', name, ...(sourceName === undefined ? [] : ['sources', sourceName])],
+      keyPath,
       path: source.kind === 'svid' ? 'svid' : requireExactPath(from.asText(), from),
       source,
       field: format.kind === 'field' ? format.field : undefined,

@@ -2,10 +2,11 @@ import type { X509Certificate } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
 import { CertificateRenewer, type HeldCertificate, type Identity } from '@lockstep/client/rotation/certificate-renewer';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
-import type { IssuedChain } from '@lockstep/client/rotation/trust-bundle';
+import { type IssuedChain, splitCertificates } from '@lockstep/client/rotation/trust-bundle';
 import { Secret } from '@lockstep/contract/secret';
 import type { WatchChanges } from '../sources/source.ts';
 import type { ItemHealth } from '../workload/item-health.ts';
+import type { SourceValue } from '../workload/source-value.ts';
 import type { RunStep } from '../workload/step-queue.ts';
 import type { RenewalSchedule } from './renewal-schedule.ts';
 import { type BundleLocation, type MountBundle, parseRoots, type TrustBundles } from './trust-bundles.ts';
@@ -87,6 +88,13 @@ export class RenewedCertificate {
     return this.#renewer.current;
   }
 
+  /** Returns the certificate, its key and its bundle as the source of a file. */
+  revealValue(): SourceValue | undefined {
+    if (this.current === undefined) return undefined;
+    const { expiresMs, serialNumber: version } = this.current.certificate;
+    return { fields: buildCertificateFields(this.current), expiresMs, version };
+  }
+
   save(): SavedCertificate | undefined {
     if (this.current === undefined) return undefined;
     const { certificate, bundle } = this.current;
@@ -111,4 +119,17 @@ export class RenewedCertificate {
       if (this.current !== undefined) this.#loop.wake();
     }).catch(health.fail);
   }
+}
+
+function buildCertificateFields({ certificate, bundle }: NonNullable<RenewedCertificate['current']>): JsonObject {
+  return {
+    certificate: `${splitCertificates(certificate.chain)[0]}\n`,
+    chain: certificate.chain,
+    private_key: certificate.key.revealText(),
+    trust_bundle: bundle.roots.join(''),
+    serial_number: certificate.serialNumber,
+    expiration: certificate.expiresMs / 1_000,
+    ...certificate.pkiFields,
+    ...(certificate.spiffeId === undefined ? {} : { spiffe_id: certificate.spiffeId }),
+  };
 }

@@ -22,9 +22,9 @@ type TokenDelivery = Pick<WorkloadSpec, 'hasTokenFile' | 'apiProxy'>;
 export type VolumeSpec = TokenDelivery & {
   /** The role of the Kubernetes auth method. */
   readonly role: string;
-} & (Pick<WorkloadSpec, 'spiffe' | 'files'> | Pick<ServiceSpec, 'service'>);
+} & (Pick<WorkloadSpec, 'spiffe' | 'files'> | Pick<ServiceSpec, 'service' | 'mountPath'>);
 
-const attributeNames = ['service', 'role', 'files', 'spiffe', 'federation', 'token', 'api_proxy'];
+const attributeNames = ['service', 'role', 'files', 'spiffe', 'federation', 'token', 'api_proxy', 'mount_path'];
 
 /** @throws {StatusError} INVALID_ARGUMENT, naming the attribute. */
 export function parseVolumeAttributes(
@@ -41,18 +41,22 @@ export function parseVolumeAttributes(
       const bytesMax = name === 'files' ? filesAttributeBytesMax : attributeBytesMax;
       if (Buffer.byteLength(value) > bytesMax) throw new ConfigError(`${name} must have at most ${bytesMax} bytes`);
     }
-    const { service, token = 'true', api_proxy: proxy = 'false' } = attributes;
+    const { service, mount_path: mountPath, token = 'true', api_proxy: proxy = 'false' } = attributes;
     const common = {
       hasTokenFile: parseBoolean('token', token),
       // A port would be in the driver's network, and not in the pod's.
       apiProxy: parseBoolean('api_proxy', proxy) ? { forcesToken: false } : undefined,
     };
+    if (service === undefined && mountPath !== undefined) throw new ConfigError('mount_path needs service');
     if (service === undefined) return parseRoleVolume({ spiffe: defaults.spiffe ?? '', ...attributes }, common);
     const other = ['role', 'files', 'spiffe', 'federation'].find((name) => name in attributes);
     if (other !== undefined)
       throw new ConfigError(`${other} cannot be combined with service, whose definition replaces it`);
     if (!workloadNamePattern.test(service)) throw new ConfigError(`service must be a name of ${workloadNameRule}`);
-    return { ...common, role: getLoginRole(service), service };
+    // The path is only text for the pod. The driver never opens it.
+    if (mountPath !== undefined && !/^(\/[\w.@+-]+)+$/.test(mountPath))
+      throw new ConfigError("mount_path must be the container's mountPath, such as /run/lockstep");
+    return { ...common, role: getLoginRole(service), service, ...(mountPath !== undefined && { mountPath }) };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new StatusError(status.INVALID_ARGUMENT, `volumeAttributes: ${error.message}`);

@@ -42,6 +42,8 @@ function renderText(
       return renderTemplate(format, sources);
     case 'variables':
       return renderVariables(format.mappings, sources);
+    case 'relays':
+      return renderRelays(format, sources);
     case 'text':
       return format.text;
     case 'env':
@@ -65,6 +67,16 @@ function renderVariables(mappings: readonly Mapping[], sources: readonly JsonObj
   const paths = listPaths(mappings);
   // An agent delivers a service's files under the service's own identity.
   return buildEnvFile(mappings, (path) => sources[paths.indexOf(path)] ?? {}, { untrustedDefinition: undefined });
+}
+
+/** relay/relays-file.ts reads `files`. */
+function renderRelays(
+  { env, generation, rolePaths }: FileFormat & { readonly kind: 'relays' },
+  sources: readonly JsonObject[],
+): string {
+  const entries = sources.map(({ port, password }, index) => [rolePaths[index], { port, password }]);
+  const files = entries.length === 0 ? undefined : Object.fromEntries(entries);
+  return `${JSON.stringify({ env, files, credentials_generation: generation })}\n`;
 }
 
 function renderEnvFile(fields: JsonObject, { prefix, reader }: FileFormat & { readonly kind: 'env' }): string {

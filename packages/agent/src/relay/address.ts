@@ -1,4 +1,5 @@
-import type { Secret } from '@lockstep/contract/secret';
+import { randomBytes } from 'node:crypto';
+import { Secret } from '@lockstep/contract/secret';
 import type { Endpoint } from '@lockstep/database-connection/endpoint';
 import type { relayFieldNames } from '@lockstep/service/delivery/parse-relay';
 
@@ -9,8 +10,26 @@ export interface RelayAddress extends Pick<Endpoint, 'protocol' | 'database'> {
   readonly password: Secret;
 }
 
+/** A relay whose port and password are in a file. */
+export interface FileRelay extends Pick<RelayAddress, 'port' | 'password'> {
+  readonly rolePath: string;
+}
+
+export const relayHost = '127.0.0.1';
+/** Random bytes in a relay's own password. */
+const generatedPasswordBytes = 16;
 /** The relay checks only the password, but clients need a name. */
 const username = 'app';
+
+/** Returns a password that needs no escaping in a URL. */
+export function generatePassword(): Secret {
+  return Secret.fromText(randomBytes(generatedPasswordBytes).toString('hex'));
+}
+
+/** Returns the fields of a relay that is a file's source. */
+export function revealSourceFields(port: number, password: Secret): { readonly [name: string]: string } {
+  return { host: relayHost, port: String(port), username, password: password.revealText() };
+}
 
 /** Returns the variables of a relay's template. */
 export function revealAddressFields(address: RelayAddress): {

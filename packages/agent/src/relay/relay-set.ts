@@ -1,36 +1,35 @@
-import { randomBytes } from 'node:crypto';
 import { setFlagsFromString } from 'node:v8';
 import { RequestError } from '@lockstep/client/request-error';
-import { Secret } from '@lockstep/contract/secret';
-import type { Mapping } from '@lockstep/service/delivery/file-spec';
+import type { Secret } from '@lockstep/contract/secret';
 import { MappingError } from '../run/mappings.ts';
-import type { RelayAddress } from './address.ts';
+import type { RunPlan } from '../run/run-plan.ts';
+import { generatePassword, type RelayAddress } from './address.ts';
 import type { RelayContext } from './context.ts';
-import type { Relay } from './relay.ts';
+import type { Relay, RelayOptions } from './relay.ts';
 import type { RelayStatus } from './status.ts';
 
-/** Random bytes in a relay's own password. */
-const generatedPasswordBytes = 16;
-
 export interface RelaySetOptions {
-  /** The port of the first relay. Each further one has the next port. By default, each has a free one. */
+  /** The port of the first relay that no file has. Each further one has the next port. By default, each has a free one. */
   readonly firstPort?: number | undefined;
-  /** By default, each relay has a random password. */
+  /** By default, each such relay has a random password. */
   readonly password?: Secret | undefined;
   /** Where to serve `/metrics` and `/status`, from the start of the first relay. */
   readonly statusAddress?: { readonly host: string; readonly port: number } | undefined;
 }
 
-/** Returns a password that needs no escaping in a URL. */
-export function generatePassword(): Secret {
-  return Secret.fromText(randomBytes(generatedPasswordBytes).toString('hex'));
+type RelayPlan = Pick<RunPlan, 'mappings' | 'fileRelays'>;
+
+interface RoleRelay {
+  readonly path: string;
+  readonly relay: Relay;
 }
 
-/** The relays of one process, one for each path. It loads their code only when a mapping needs it. */
+/** The relays of one process. It loads their code only when a mapping needs it. */
 export class RelaySet {
   readonly #context: RelayContext;
   readonly #options: RelaySetOptions;
-  readonly #relays = new Map<string, Relay>();
+  /** A role that has moved to another port has two relays until `closeOthers`. The later one is current. */
+  #relays: readonly RoleRelay[] = [];
   #stopStatusServer: (() => void) | undefined;
 
   constructor(context: RelayContext, options: RelaySetOptions) {
@@ -39,50 +38,70 @@ export class RelaySet {
   }
 
   get isEmpty(): boolean {
-    return this.#relays.size === 0;
+    return this.#relays.length === 0;
   }
 
   getAddress(path: string): RelayAddress | undefined {
-    return this.#relays.get(path)?.address;
+    return this.#relays.findLast((one) => one.path === path)?.relay.address;
   }
 
   status(): readonly RelayStatus[] {
-    return [...this.#relays.values()].map((relay) => relay.status());
+    return [...new Map(this.#relays.map(({ path, relay }) => [path, relay])).values()].map((relay) => relay.status());
   }
 
   /**
-   * Starts the relays that `mappings` add. Calls must not overlap.
+   * Starts the relays that a plan adds. A variable shares the relay that a file has for its role. Calls must not overlap.
    *
    * @throws {RequestError} If the cluster or a database refuses, or cannot be reached.
    * @throws {MappingError} If a port cannot be used.
    */
-  async start(mappings: readonly Mapping[]): Promise<void> {
+  async start({ mappings, fileRelays }: RelayPlan): Promise<void> {
+    for (const { rolePath: path, port, password } of fileRelays) {
+      const address = this.getAddress(path);
+      if (address?.port === port && address.password.revealText() === password.revealText()) continue;
+      // A changed definition can give a port to another role.
+      const beforeListen = (): Promise<void> => this.#closeIf(({ relay }) => relay.address.port === port);
+      await this.#startRelay('files', { path, port, password, beforeListen });
+    }
     for (const { origin, rolePath: path } of mappings.filter((mapping) => mapping.kind === 'relay')) {
-      if (this.#relays.has(path)) continue;
+      if (this.getAddress(path) !== undefined) continue;
       const { firstPort, password = generatePassword() } = this.#options;
-      const port = firstPort === undefined ? 0 : firstPort + this.#relays.size;
-      try {
-        await this.#serveStatus();
-        const { Relay } = await import('./relay.ts');
-        limitHeapGrowth();
-        this.#relays.set(path, await Relay.start(this.#context, { path, port, password }));
-      } catch (error) {
-        throw explainFailedStart(origin, error);
-      }
+      const port = firstPort === undefined ? 0 : firstPort + this.#relays.length - fileRelays.length;
+      await this.#startRelay(origin, { path, port, password });
     }
   }
 
-  /** Closes the relays that `mappings` do not have, and revokes their accounts. */
-  async closeOthers(mappings: readonly Mapping[]): Promise<void> {
-    const isUsed = (path: string): boolean => mappings.some((one) => one.kind === 'relay' && one.rolePath === path);
-    const unused = [...this.#relays].filter(([path]) => !isUsed(path));
-    for (const [path] of unused) this.#relays.delete(path);
-    await Promise.all(unused.map(([, relay]) => relay.close()));
+  /** Closes the relays that none of the plans has, and revokes their accounts. */
+  closeOthers(plans: readonly RelayPlan[]): Promise<void> {
+    const variables = plans.flatMap(({ mappings }) => mappings.filter((mapping) => mapping.kind === 'relay'));
+    const files = plans.flatMap(({ fileRelays }) => fileRelays);
+    return this.#closeIf(({ path, relay: { address } }) => {
+      if (files.some(({ rolePath, port }) => rolePath === path && port === address.port)) return false;
+      return address !== this.getAddress(path) || variables.every(({ rolePath }) => rolePath !== path);
+    });
   }
 
   async close(): Promise<void> {
     this.#stopStatusServer?.();
     await this.closeOthers([]);
+  }
+
+  async #startRelay(origin: string, options: RelayOptions): Promise<void> {
+    try {
+      await this.#serveStatus();
+      const { Relay } = await import('./relay.ts');
+      limitHeapGrowth();
+      const relay = await Relay.start(this.#context, options);
+      this.#relays = [...this.#relays, { path: options.path, relay }];
+    } catch (error) {
+      throw explainFailedStart(origin, error);
+    }
+  }
+
+  async #closeIf(isUnused: (one: RoleRelay) => boolean): Promise<void> {
+    const unused = this.#relays.filter(isUnused);
+    this.#relays = this.#relays.filter((one) => !unused.includes(one));
+    await Promise.all(unused.map(({ relay }) => relay.close()));
   }
 
   async #serveStatus(): Promise<void> {

@@ -12,7 +12,7 @@ import type { Account } from './accounts/account.ts';
 import type { AccountSource } from './accounts/account-source.ts';
 import { DynamicRole } from './accounts/dynamic-role.ts';
 import { StaticRole } from './accounts/static-role.ts';
-import type { RelayAddress } from './address.ts';
+import { type RelayAddress, relayHost as host } from './address.ts';
 import type { RelayContext } from './context.ts';
 import { loginTimeoutMs } from './limits.ts';
 import { createMysqlProtocol } from './mysql/mysql-protocol.ts';
@@ -35,9 +35,9 @@ export interface RelayOptions {
   readonly port: number;
   /** What clients must send. It is of no use at the database. */
   readonly password: Secret;
+  /** Called once the account has logged in, so that a relay which this one replaces can free the port. */
+  readonly beforeListen?: () => Promise<void>;
 }
-
-const host = '127.0.0.1';
 
 /**
  * For each client that knows the relay's password, logs in to the database with the current account, and then copies
@@ -71,6 +71,7 @@ export class Relay {
     const relay = new Relay(context, options, accounts);
     try {
       await relay.#verify();
+      await options.beforeListen?.();
       await relay.#listen();
       return relay;
     } catch (error) {

@@ -10,7 +10,7 @@ import { addUnwrapping } from '../login/wrapped-secret-id.ts';
 import { buildEnvFile, type EnvFileVariableOptions } from '../run/environment.ts';
 import { cleanupTimeoutMs } from '../run/limits.ts';
 import { MappingError } from '../run/mappings.ts';
-import type { ReadMappings } from '../run/run-sources.ts';
+import { planVariables, type ReadPlan, type RunPlan } from '../run/run-plan.ts';
 import { createWarner } from '../run/warnings.ts';
 import type { RelayAddress } from './address.ts';
 import type { RelayContext } from './context.ts';
@@ -21,11 +21,11 @@ export interface ServeRelaysOptions extends RelaySetOptions, Pick<RelayContext, 
   /** If set, `connection` must have no token. */
   readonly login: LoginMethod | undefined;
   /** Only mappings of relays. A function is called once. */
-  readonly mappings: readonly Mapping[] | ReadMappings;
+  readonly mappings: readonly Mapping[] | ReadPlan;
   /** If set, the variables of the mappings are written as an env file before `onReady` is called. */
   readonly envFile: { readonly options: EnvFileVariableOptions; readonly write: (text: string) => void } | undefined;
-  /** Called once all relays listen. */
-  readonly onReady: (addresses: readonly RelayAddress[]) => void;
+  /** Called once all relays listen. `hasFileRelays` is true if the service's files have a password. */
+  readonly onReady: (addresses: readonly RelayAddress[], hasFileRelays: boolean) => void;
   /** Stops the relays. */
   readonly signal: AbortSignal;
 }
@@ -58,13 +58,18 @@ export async function serveRelays(options: ServeRelaysOptions): Promise<void> {
   };
   const relays = new RelaySet(context, options);
   try {
-    const mappings = await resolveMappings(context, options);
-    if (mappings.length === 0) throw new MappingError("the service's definition has no relay in env");
-    await relays.start(mappings);
+    const plan = await resolvePlan(context, options);
+    const { mappings, fileRelays } = plan;
+    if (mappings.length + fileRelays.length === 0) throw new MappingError("the service's definition has no relay");
+    const isInFile = (one: Mapping): boolean =>
+      one.kind === 'relay' && fileRelays.some(({ rolePath }) => rolePath === one.rolePath);
+    if ((options.firstPort ?? options.password) !== undefined && mappings.every(isInFile))
+      throw new MappingError("the service's files have the port and the password; remove --port and --password-file");
+    await relays.start(plan);
     const getRelayAddress = (path: string): RelayAddress | undefined => relays.getAddress(path);
     const addresses = relays.status().flatMap(({ path }) => getRelayAddress(path) ?? []);
     envFile?.write(buildEnvFile(mappings, () => ({}), { ...envFile.options, getRelayAddress }));
-    onReady(addresses);
+    onReady(addresses, fileRelays.length > 0);
     const stopped = AbortSignal.any([options.signal, ended.signal]);
     if (!stopped.aborted) await once(stopped, 'abort');
     ended.signal.throwIfAborted();
@@ -76,11 +81,11 @@ export async function serveRelays(options: ServeRelaysOptions): Promise<void> {
   }
 }
 
-async function resolveMappings(
+async function resolvePlan(
   { client, connection, login, onError }: RelayContext,
   { mappings, signal }: ServeRelaysOptions,
-): Promise<readonly Mapping[]> {
-  if (typeof mappings !== 'function') return mappings;
+): Promise<RunPlan> {
+  if (typeof mappings !== 'function') return planVariables(mappings);
   if (login === undefined) return await mappings(client, signal);
   const session = openSession(client, { connection, login, onError });
   try {

@@ -41,6 +41,8 @@ export class RunSession {
   #tokenTtl: { readonly seconds: number; readonly expiresAtMs: number } | undefined;
   /** `unverified` until the token is known to have been valid. Vault denies the lookup of some valid tokens, too. */
   #tokenState: 'unverified' | 'valid' | 'expiring' | 'ended' = 'unverified';
+  /** False if the command can continue without the token, which then only keeps its files current. */
+  #needsToken = true;
   #renewal: Session | undefined;
   #checks: RefreshLoop | undefined;
 
@@ -83,13 +85,14 @@ export class RunSession {
   }
 
   /**
-   * Starts the renewals and checks if the run still needs its token, which it does for leases, restarts and the
-   * command.
+   * Starts the renewals and checks if the run still needs its token, which it does for leases, restarts, files
+   * and the command.
    */
-  async watch(sources: ReadonlyMap<string, Source>): Promise<void> {
+  async watch(sources: ReadonlyMap<string, Source>, { hasFiles }: { readonly hasFiles: boolean }): Promise<void> {
     const { connection, restart, onError } = this.#options;
     const token = this.#token;
-    if (token === undefined || (restart === undefined && !this.#isTokenInUse(sources))) return;
+    this.#needsToken = restart !== undefined || this.#isTokenInUse(sources);
+    if (token === undefined || !(this.#needsToken || hasFiles)) return;
     // A certificate login's token can be renewed only through that login's client.
     const client = { ...this.#client, request: this.#login?.request ?? this.#client.request };
     const login = { method: 'token', token: () => token.revealText() } as const;
@@ -143,14 +146,15 @@ export class RunSession {
     this.#tokenTtl = { seconds, expiresAtMs };
     if (!isCapped || this.#tokenState !== 'valid') return;
     this.#tokenState = 'expiring';
+    const result = this.#needsToken ? 'the command will be stopped then' : 'the files will not be renewed after that';
     log(
-      `the token cannot be extended beyond ${new Date(expiresAtMs).toISOString()}, and the command will be stopped then; to continue with a new token, use --restart with --login or --service`,
+      `the token cannot be extended beyond ${new Date(expiresAtMs).toISOString()}, and ${result}; to continue with a new token, use --restart with --login or --service`,
     );
   }
 
   /** Returns the delay before the next check. */
   async #check(sources: ReadonlyMap<string, Source>): Promise<number> {
-    const { restart, now, onEnd } = this.#options;
+    const { restart, now, onEnd, log } = this.#options;
     // This throws during an outage.
     let reason = await this.#checkToken(sources);
     const doubtful = [...sources].filter(
@@ -162,7 +166,8 @@ export class RunSession {
         reason = `the lease from ${path} has expired or was revoked`;
     if (reason !== undefined) {
       void this.#checks?.stop();
-      onEnd(reason);
+      if (this.#needsToken) onEnd(reason);
+      else log(`the files are no longer renewed, because ${reason}`);
     }
     const expiries = [this.#tokenTtl, ...doubtful.map(([, source]) => source)].map((item) => item?.expiresAtMs);
     const delays = expiries.map((expiresAtMs = Infinity) =>

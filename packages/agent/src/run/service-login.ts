@@ -20,6 +20,8 @@ export type ServiceLogin =
   | ({
       readonly kind: 'agent';
       readonly settings: AgentSettings | undefined;
+      /** The service's directory. */
+      readonly directory: string;
       readonly relayLogin: LoginMethod;
     } & RunLogin)
   /** `missing` says what a job, pod or host lacks for a login. */
@@ -41,11 +43,17 @@ export function findServiceLogin(service: string, options: ServiceLoginOptions):
   const missing = explainMissingIdentity(environment);
   if (agentFile === undefined) return { kind: 'none', missing };
   const settings = isReadable(agentFile) ? readAgentSettings(agentFile) : undefined;
-  const directory = join(settings?.directory ?? directoryDefault, service);
+  const directory = resolve(settings?.directory ?? directoryDefault, service);
   const file = join(directory, builtInNames.token);
   if (isReadable(file)) {
-    const relayLogin = createSvidLogin(service, resolve(directory, builtInNames.socket));
-    return { kind: 'agent', settings, login: { method: 'token', token: readCredentialFile(file) }, relayLogin };
+    const relayLogin = createSvidLogin(service, join(directory, builtInNames.socket));
+    return {
+      kind: 'agent',
+      settings,
+      directory,
+      login: { method: 'token', token: readCredentialFile(file) },
+      relayLogin,
+    };
   }
   const onHost = `cannot read ${file}; list the service under services in ${agentFile}, add identity: [token] to its definition, run the command as the service's user, and see lockstep agent status`;
   return { kind: 'none', missing: missing ?? (existsSync(agentFile) ? onHost : undefined) };

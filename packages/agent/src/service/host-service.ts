@@ -69,7 +69,11 @@ export class HostService implements Workload {
   constructor(context: AgentContext, options: HostServiceOptions) {
     this.#context = context;
     this.#options = options;
-    this.#service = new ServiceWorkload(context, options, () => this.#rollout?.settled);
+    this.#service = new ServiceWorkload(
+      context,
+      { ...options, mountPath: options.directory },
+      () => this.#rollout?.settled,
+    );
     this.ready = this.#service.ready;
     // `#refresh` records its failures.
     this.#loop = new RefreshLoop({ action: '', onError: () => undefined, run: (signal) => this.#refresh(signal) }, 0);

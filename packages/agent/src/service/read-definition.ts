@@ -5,7 +5,12 @@ import type { ServiceIdentity } from '@lockstep/reports/service-reports';
 import { parseFiles, requireFewCertificates } from '@lockstep/service/delivery/parse-files';
 import { parseSpiffeRolePath } from '../config/parse-workloads.ts';
 import { ConfigError, parseJsonSettings, type Setting } from '@lockstep/service/delivery/setting';
-import { type FileSpec, type Mapping } from '@lockstep/service/delivery/file-spec';
+import { type FileSpec, listRelaySources, type Mapping } from '@lockstep/service/delivery/file-spec';
+import {
+  buildFolderMapping,
+  insertFolderInFile,
+  insertFolderInMapping,
+} from '@lockstep/service/delivery/files-variable';
 import { relaysFileName } from '@lockstep/service/delivery/parse-relay';
 import { parseServiceVariables } from '@lockstep/service/delivery/parse-variables';
 import { listPaths, listSuppliers } from '@lockstep/service/delivery/variables';
@@ -38,22 +43,36 @@ export const getLoginRole = (service: string): string => `service-${service}`;
 
 /** @throws {RequestError} */
 export async function readDefinition(client: Requester, service: string, signal: AbortSignal): Promise<Definition> {
+  return (await readService(client, service, signal)).definition;
+}
+
+/**
+ * Like `readDefinition`, but also returns `files` as its author wrote it, with the named PKI roles.
+ *
+ * @throws {RequestError}
+ */
+export async function readService(
+  client: Requester,
+  service: string,
+  signal: AbortSignal,
+): Promise<{ readonly definition: Definition; readonly namedFiles: JsonObject[string] }> {
   const { data, etag } = await fetchResponse(
     client,
     { operation: 'read', path: getDefinitionPath(service) },
     { signal },
   );
-  const { version, delivery } = data;
-  return { version: Number.isSafeInteger(version) ? Number(version) : 0, delivery, etag };
+  const { version, delivery, files: namedFiles = {} } = data;
+  return { definition: { version: Number.isSafeInteger(version) ? Number(version) : 0, delivery, etag }, namedFiles };
 }
 
 /**
  * Returns the content of a service's directory.
  *
  * @param newest - Removing a peer revokes its access, so only the peers that this definition also has are delivered.
- * @throws {ConfigError} Naming the invalid key.
+ * @param folder - The path at which the program finds the directory, if it is known.
+ * @throws {ConfigError | FolderError} Naming the invalid key.
  */
-export function parseDelivery(definition: Definition, newest: Definition = definition): Delivery {
+export function parseDelivery(definition: Definition, newest: Definition = definition, folder?: string): Delivery {
   const delivery = openDelivery(definition);
   const spiffe = delivery.get('spiffe').isMapping ? delivery.get('spiffe') : undefined;
   const kinds = ['svid', 'token'] as const;
@@ -63,18 +82,18 @@ export function parseDelivery(definition: Definition, newest: Definition = defin
       .optional?.asOptionalList()
       .map((item) => item.asChoice(kinds)) ?? kinds;
   const hasSpiffe = spiffe !== undefined && identity.includes('svid');
-  const declared = parseFiles(delivery.get('files'), { hasSpiffe, hasTokenFile: true });
-  requireFewCertificates(declared);
+  const declared = parseDeclaredFiles(delivery.get('files'), hasSpiffe).map((file) => insertFolderInFile(file, folder));
   const relayIdentity =
     spiffe
       ?.get('relay_identity')
       .asOptionalList()
       .map((item) => item.asChoice(kinds)) ?? [];
   const credentialsGeneration = delivery.get('credentials_generation').optional?.asText(/^\d+$/, 'a whole number');
-  const variables = parseServiceVariables(delivery);
+  const variables = parseServiceVariables(delivery).map((mapping) => insertFolderInMapping(mapping, folder));
+  const folderVariable = folder === undefined || declared.length === 0 ? [] : [buildFolderMapping(folder)];
   const files = [
-    ...listVariableFiles(omitRelayRequirements(variables)),
-    ...listRelaysFile(variables, credentialsGeneration),
+    ...listVariableFiles([...omitRelayRequirements(variables), ...folderVariable]),
+    ...listRelaysFile(variables, declared, credentialsGeneration),
     ...(spiffe
       ? [
           buildPeersFile(
@@ -101,16 +120,23 @@ export function parseDelivery(definition: Definition, newest: Definition = defin
 }
 
 /**
- * Returns what `lockstep run` delivers, and the number of files, which it does not deliver.
+ * Returns the variables and the declared files, which is what `lockstep run` delivers.
  *
  * @throws {ConfigError} Naming the invalid key.
  */
 export function parseVariables(definition: Definition): {
   readonly mappings: readonly Mapping[];
-  readonly fileCount: number;
+  readonly files: readonly FileSpec[];
 } {
   const delivery = openDelivery(definition);
-  return { mappings: parseServiceVariables(delivery), fileCount: delivery.get('files').asEntries().length };
+  return { mappings: parseServiceVariables(delivery), files: parseDeclaredFiles(delivery.get('files'), true) };
+}
+
+/** @throws {ConfigError} */
+function parseDeclaredFiles(files: Setting, hasSpiffe: boolean): readonly FileSpec[] {
+  const declared = parseFiles(files, { hasSpiffe, hasTokenFile: true, isService: true });
+  requireFewCertificates(declared);
+  return declared;
 }
 
 /** An unknown key is an error, because the service may depend on what a later version added. */
@@ -125,6 +151,7 @@ function openDelivery({ delivery }: Definition): Setting {
     'files',
     'spiffe',
     'credentials_generation',
+    'uses_files_variable',
   ]);
 }
 
@@ -162,11 +189,18 @@ function omitRelayRequirements(mappings: readonly Mapping[]): readonly Mapping[]
  * The file says that the program needs relays. Its change makes the agent reload the program, which gives the relays
  * new accounts, so it also has the generation of `service replace-credentials`.
  */
-function listRelaysFile(mappings: readonly Mapping[], generation: string | undefined): readonly FileSpec[] {
+function listRelaysFile(
+  mappings: readonly Mapping[],
+  files: readonly FileSpec[],
+  generation: string | undefined,
+): readonly FileSpec[] {
   const relays = mappings.filter((one) => one.kind === 'relay');
+  const sources = listRelaySources(files);
+  if (relays.length + sources.length === 0) return [];
   const entries = relays.map(({ name, rolePath, format }) => [name, { relay: rolePath, template: format?.text }]);
-  const text = `${JSON.stringify({ env: Object.fromEntries(entries), credentials_generation: generation })}\n`;
-  return relays.length === 0 ? [] : [{ name: relaysFileName, sources: [], format: { kind: 'text', text } }];
+  const env = Object.fromEntries(entries);
+  const rolePaths = sources.map(({ rolePath }) => rolePath);
+  return [{ name: relaysFileName, sources, format: { kind: 'relays', env, generation, rolePaths } }];
 }
 
 /** The file exists also without peers, so that a program that enforces it refuses everyone. */

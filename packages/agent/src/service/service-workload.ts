@@ -196,7 +196,11 @@ export class ServiceWorkload {
     const { definition: newest, revision, hostSpiffe } = state;
     const { definition = newest } = revision ?? {};
     try {
-      const { files, spiffe, identity, relayIdentity, credentialsGeneration } = parseDelivery(definition, newest);
+      const { files, spiffe, identity, relayIdentity, credentialsGeneration } = parseDelivery(
+        definition,
+        newest,
+        this.#options.mountPath,
+      );
       if (hostSpiffe !== undefined && spiffe === undefined) throw new Error('it has no SPIFFE ID');
       const { adaptFile = (file: FileSpec): FileSpec => file, hasTokenFile = identity.includes('token') } =
         this.#options;

@@ -53,6 +53,8 @@ export interface SourceOptions extends BackgroundOptions {
    * expired.
    */
   readonly onChange?: (() => unknown) | undefined;
+  /** If true, only a value that does not expire changes. Any other is treated as without `onChange`. */
+  readonly keepsCredential?: boolean | undefined;
   /** Called after each later read or renewal that succeeds, also if nothing has changed. It must not throw. */
   readonly onRefresh?: (() => void) | undefined;
   /** Called when the expiry of the lease has changed, also if the refresh then fails. It must not throw. */
@@ -244,7 +246,7 @@ export class Source {
 
   /** Only `openSource` calls this method. */
   async start(): Promise<void> {
-    const { path, saved, signal, now, onChange, onError, schedule, changes } = this.#options;
+    const { path, saved, signal, now, keepsCredential, onError, schedule, changes } = this.#options;
     const resumed = saved && decodeSavedLeases(saved, path);
     if (resumed !== undefined) {
       this.#value = { kind: 'leased', fields: resumed.fields, lease: resumed.lease };
@@ -260,7 +262,9 @@ export class Source {
       throw error;
     });
     const isLeased = this.#value.kind === 'leased';
-    if (onChange === undefined && !isLeased) return this.#reportExpiryLater();
+    const isFixed =
+      this.#options.onChange === undefined || (keepsCredential === true && this.expiresAtMs !== undefined);
+    if (isFixed && !isLeased) return this.#reportExpiryLater();
     const action = isLeased ? `renew the lease from ${path}` : `read ${path}`;
     const run = (stopped: AbortSignal): Promise<number> => {
       const awaited = this.#nextRefresh;
@@ -272,7 +276,7 @@ export class Source {
     const stopWatching =
       (isLeased || this.validity ? undefined : changes?.(this.#location?.apiPath ?? path, this.#wake)) ??
       (() => undefined);
-    this.#activity = onChange === undefined ? { kind: 'extending', loop } : { kind: 'following', loop, stopWatching };
+    this.#activity = isFixed ? { kind: 'extending', loop } : { kind: 'following', loop, stopWatching };
   }
 
   #reportExpiryLater(): void {

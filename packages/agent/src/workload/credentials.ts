@@ -1,13 +1,13 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { splitCertificates } from '@lockstep/client/rotation/trust-bundle';
+import { Secret } from '@lockstep/contract/secret';
 import type { BundleHolder, BundleSequences } from '../bundle-report/bundle-reports.ts';
-import { requestCertificate } from '../certificates/pki-certificate.ts';
-import { RenewalSchedule } from '../certificates/renewal-schedule.ts';
+import { describePkiCertificate } from '../certificates/pki-certificate.ts';
 import { RenewedCertificate, type RenewedCertificateOptions } from '../certificates/renewed-certificate.ts';
 import { mintJwtSvid } from '../certificates/svid-minter.ts';
 import { type CertificateRequest, countFolders, type FileSource } from '@lockstep/service/delivery/file-spec';
 import { SecretSnapshot } from '../changes/secret-snapshot.ts';
 import type { LoginMethod } from '../login/login-methods.ts';
+import { generatePassword, revealSourceFields } from '../relay/address.ts';
 import { getTrustDomain, type IdentitySource, type SpiffeIdentity } from '../socket/identity.ts';
 import type { WatchChanges } from '../sources/source.ts';
 import type { AgentContext } from './context.ts';
@@ -66,6 +66,8 @@ export class WorkloadCredentials {
   readonly #sessions: Sessions;
   readonly #certificates = new Map<string, RenewedCertificate>();
   readonly #secrets = new Map<string, SavedSecret>();
+  /** Set if a file uses a relay. It is saved, because a new one would restart the program. */
+  readonly #relayPassword: Secret | undefined;
   #pinned: ReadonlyMap<string, PinnedSecret['value']> = new Map();
   #secretBytes: ReadonlyMap<string, number> = new Map();
 
@@ -90,6 +92,10 @@ export class WorkloadCredentials {
     this.bundleHolder = context.reports.openHolder(minter, plan.kind === 'own' ? options.name : context.hostName);
     if (spiffe !== undefined) this.#startSvid(spiffe);
     const sources = files.flatMap((file) => file.sources);
+    // Nothing restarts a pod's relay, so its password also outlives a change of the identity.
+    const password = saved?.identity === this.#identity || plan.kind === 'own' ? saved?.relayPassword : undefined;
+    if (sources.some(({ kind }) => kind === 'relay'))
+      this.#relayPassword = password === undefined ? generatePassword() : Secret.fromText(password);
     const folderCount = countFolders(sources);
     this.pin(options.pinned ?? []);
     for (const source of sources) this.#startSource(source, folderCount, options.databasePaths);
@@ -133,10 +139,11 @@ export class WorkloadCredentials {
       const expiresMs = state?.lease ? Math.min(state.lease.expiresMs, tokenEndedMs) : state?.validity?.expiresAtMs;
       return state && { fields: state.fields, expiresMs, version: state.version, writtenMs: state.writtenMs };
     }
-    const current = this.#certificates.get(getSourceKey(source))?.current;
-    if (current === undefined) return undefined;
-    const { expiresMs, serialNumber: version } = current.certificate;
-    return { fields: buildCertificateFields(current), expiresMs, version };
+    if (source.kind === 'relay')
+      return (
+        this.#relayPassword && { fields: revealSourceFields(source.port, this.#relayPassword), expiresMs: undefined }
+      );
+    return this.#certificates.get(getSourceKey(source))?.revealValue();
   }
 
   /** Returns the workload's own session, if it has one. It never returns the host's. */
@@ -178,6 +185,7 @@ export class WorkloadCredentials {
       tokens: this.#sessions.owner === 'workload' ? this.#sessions.own.save() : [],
       certificates: Object.fromEntries([...this.#certificates].map(([key, certificate]) => [key, certificate.save()])),
       secrets: Object.fromEntries([...pinned, ...secrets]),
+      relayPassword: this.#relayPassword?.revealText(),
       retired: this.retired.entries,
     };
   }
@@ -221,7 +229,8 @@ export class WorkloadCredentials {
 
   #startSource(source: FileSource, folderCount: number, databasePaths: readonly string[] = []): void {
     const key = getSourceKey(source);
-    if (source.kind === 'svid' || this.#certificates.has(key) || this.#secrets.has(key)) return;
+    if (source.kind === 'svid' || source.kind === 'relay') return;
+    if (this.#certificates.has(key) || this.#secrets.has(key)) return;
     if (source.kind === 'certificate') return this.#startPkiCertificate(key, source);
     if (this.#pinned.has(source.path)) return;
     const secret = new SavedSecret(this.#context, {
@@ -259,13 +268,9 @@ export class WorkloadCredentials {
   }
 
   #startPkiCertificate(key: string, request: CertificateRequest): void {
-    this.#startCertificate(key, {
-      action: `obtain a certificate from ${request.mount}/sign/${request.role}`,
-      issue: (signal) =>
-        requestCertificate(this.#sessions.reader, request, { signal, keyQueue: this.#context.keyQueue }),
-      schedule: new RenewalSchedule(),
-      location: { kind: 'pki', mount: request.mount, client: this.#context.client },
-    });
+    const { client: bundleClient, keyQueue } = this.#context;
+    const clients = { client: this.#sessions.reader, bundleClient, keyQueue };
+    this.#startCertificate(key, describePkiCertificate(request, clients));
   }
 
   #startCertificate(
@@ -332,17 +337,4 @@ function describeIdentity(context: AgentContext, options: WorkloadOptions, plan:
       ...(credentialsGeneration === undefined ? [] : [{ credentialsGeneration }]),
     ]),
   );
-}
-
-function buildCertificateFields({ certificate, bundle }: NonNullable<RenewedCertificate['current']>): JsonObject {
-  return {
-    certificate: `${splitCertificates(certificate.chain)[0]}\n`,
-    chain: certificate.chain,
-    private_key: certificate.key.revealText(),
-    trust_bundle: bundle.roots.join(''),
-    serial_number: certificate.serialNumber,
-    expiration: certificate.expiresMs / 1_000,
-    ...certificate.pkiFields,
-    ...(certificate.spiffeId === undefined ? {} : { spiffe_id: certificate.spiffeId }),
-  };
 }

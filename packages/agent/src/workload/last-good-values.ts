@@ -20,6 +20,8 @@ export interface LastGoodOptions {
   /** Returns the health that reports why a source keeps its previous value. */
   readonly getHealth: (key: string) => ItemHealth;
   readonly runStep: RunStep;
+  /** Defaults to `measureFile`. */
+  readonly measure?: typeof measureFile;
 }
 
 /**
@@ -83,6 +85,7 @@ export class LastGoodValues {
     values: Values,
     signal: AbortSignal,
   ): Promise<ReadonlyMap<WorkloadFile, string>> {
+    const { measure = measureFile } = this.#options;
     const errors = new Map<WorkloadFile, string>();
     for (const file of keys.length === 0 ? [] : files) {
       signal.throwIfAborted();
@@ -91,13 +94,18 @@ export class LastGoodValues {
       const isAffected = fields.length === own.length && own.some((key) => keys.includes(key));
       if (!isAffected || this.#renderedBytes > renderedBytesMax) continue;
       try {
-        this.#renderedBytes += await this.#options.runStep(() => renderFile(file.format, fields).input.length);
+        this.#renderedBytes += await this.#options.runStep(() => measure(file, fields));
       } catch (error) {
         errors.set(file, getErrorMessage(error));
       }
     }
     return errors;
   }
+}
+
+/** Returns the size of a file with the fields of its sources. It throws if they do not fit. */
+export function measureFile(file: WorkloadFile, fields: readonly SourceValue['fields'][]): number {
+  return renderFile(file.format, fields).input.length;
 }
 
 function isChanged(good: SourceValue | undefined, latest: SourceValue | undefined): boolean {

@@ -24,3 +24,5 @@ export const secretsBytesMax: number = 4 * 1024 * 1024;
 export const connectBackoffMsMax = 8_000;
 /** Maximum length of the list of field names in an error, which goes to the log and the status. */
 export const fieldListLengthMax = 500;
+/** Delay before files are written, so that changes that arrive together cause one reload. */
+export const deliveryDelayMs = 20;

@@ -36,6 +36,8 @@ export type ServiceSpec = Omit<WorkloadSpec, 'spiffe' | 'files' | 'hasTokenFile'
   readonly hasTokenFile?: boolean | undefined;
   /** The service's name in the cluster. */
   readonly service: string;
+  /** The path at which the program finds its directory. Undefined if a pod has not said so. */
+  readonly mountPath?: string | undefined;
   readonly health?: HealthSpec | undefined;
   /** Says why `access` is not that of the service's user. */
   readonly note?: string | undefined;

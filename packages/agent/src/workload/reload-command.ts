@@ -20,7 +20,7 @@ export async function runReloadCommand(
   signal: AbortSignal,
   timeoutMs: number = reloadTimeoutMs,
 ): Promise<void> {
-  const env = { PATH: searchPath, LOCKSTEP_WORKLOAD: name, LOCKSTEP_DIRECTORY: directory };
+  const env = { PATH: searchPath, LOCKSTEP_WORKLOAD: name, LOCKSTEP_DIRECTORY: directory, LOCKSTEP_FILES: directory };
   const child = spawn(program, args, { cwd: '/', env, stdio: 'ignore', detached: true });
   const kill = (): void => {
     try {

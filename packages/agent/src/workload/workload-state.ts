@@ -20,6 +20,8 @@ export interface WorkloadState {
   /** By `getSourceKey`. */
   readonly certificates: { readonly [key: string]: SavedCertificate | undefined };
   readonly secrets: { readonly [key: string]: SecretState | undefined };
+  /** The password of the relays that the files use, if any. */
+  readonly relayPassword?: string | undefined;
   /** The values that the files have instead of those in `secrets`. */
   readonly lastGood?: SavedValues;
   readonly retired: readonly RetiredCredential[];

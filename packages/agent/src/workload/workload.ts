@@ -13,6 +13,7 @@ import { getSourceKey, type ValueSource } from './source-value.ts';
 import { DeliveredFiles, markOutdated } from './delivered-files.ts';
 import { createLoggedHealth, type ItemHealth } from './item-health.ts';
 import { LastGoodValues } from './last-good-values.ts';
+import { deliveryDelayMs } from './limits.ts';
 import type {
   FileStatus,
   HostSession,
@@ -31,8 +32,6 @@ import { FileRenderer, type FileSet, listWorkloadFiles, type WorkloadFile } from
 import { listCredentials, type RetiredCredential, revokeCredentials, type WorkloadState } from './workload-state.ts';
 import { parseRetainedVersion } from '@lockstep/service/retained-version';
 
-/** Delay before files are written, so that changes that arrive together cause one reload. */
-export const deliveryDelayMs = 20;
 /** Time that the first delivery waits for a file that has neither arrived nor failed. */
 const firstDeliveryWaitMsMax = 3_000;
 /**

@@ -17,7 +17,15 @@ export type FileSource =
   /** A path that ends with a slash is a folder of a KV mount. Each secret below it is a field. */
   | { readonly kind: 'secret'; readonly path: string; readonly parameters?: SourceParameters }
   | { readonly kind: 'svid' }
+  | RelaySource
   | CertificateRequest;
+
+/** The address of a relay for a database role. Whoever renders the file generates the relay's password. */
+export interface RelaySource {
+  readonly kind: 'relay';
+  readonly rolePath: string;
+  readonly port: number;
+}
 
 /** The body of a write. A source that has one is written to instead of read. */
 export type SourceParameters = { readonly [name: string]: string | readonly string[] | SourceParameters };
@@ -34,6 +42,8 @@ export interface CertificateRequest {
   readonly uriSans: readonly string[];
   readonly ttlSeconds: number | undefined;
   readonly keyType: KeyType;
+  /** Set if the cluster generates the key instead, because the caller may be allowed only the role's `issue`. */
+  readonly hasIssuedKey?: true;
 }
 
 export const keyTypes = [
@@ -60,6 +70,13 @@ export type FileFormat =
   | { readonly kind: 'field'; readonly field: string }
   /** A service's variables. The file's sources are the mappings' different paths, in their order. */
   | { readonly kind: 'variables'; readonly mappings: readonly Mapping[] }
+  /** A service's file `relays`. It adds the port and the password of each source, whose roles are `rolePaths`. */
+  | {
+      readonly kind: 'relays';
+      readonly env: { readonly [name: string]: { readonly relay: string; readonly template: string | undefined } };
+      readonly generation: string | undefined;
+      readonly rolePaths: readonly string[];
+    }
   /** The file has no source. */
   | { readonly kind: 'text'; readonly text: string }
   | TemplateFormat;
@@ -89,6 +106,12 @@ export function isValidFileName(name: string): boolean {
 /** Returns the number of different KV folders among the sources. */
 export function countFolders(sources: readonly FileSource[]): number {
   return new Set(sources.flatMap((one) => (one.kind === 'secret' && one.path.endsWith('/') ? one.path : []))).size;
+}
+
+/** Returns each relay of the files once. */
+export function listRelaySources(files: readonly FileSpec[]): readonly RelaySource[] {
+  const relays = files.flatMap(({ sources }) => sources.filter((source) => source.kind === 'relay'));
+  return [...new Map(relays.map((relay) => [`${relay.rolePath} ${relay.port}`, relay])).values()];
 }
 
 /** Says where variables come from. Only a service has templates, values and requirements. */

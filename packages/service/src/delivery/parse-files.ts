@@ -8,9 +8,11 @@ import {
   type FileSpec,
   isValidFileName,
   keyTypes,
+  listRelaySources,
 } from './file-spec.ts';
 import { sourcesPerWorkloadMax, untrustedCertificatesMax } from './limits.ts';
 import { type AllowedWrites, parameterKeys, parseParameters } from './parse-parameters.ts';
+import { parseRelaySource, requireRelayFields } from './parse-relay.ts';
 import { parseTemplateSetting } from './parse-template-setting.ts';
 import { ConfigError, type Setting } from './setting.ts';
 
@@ -20,6 +22,9 @@ const filesPerWorkloadMax = 100;
 const foldersPerWorkloadMax = 8;
 
 const certificateKeys = ['common_name', 'alt_names', 'ip_sans', 'uri_sans', 'ttl', 'key_type'];
+const relayKeys = ['relay', 'port'];
+/** The keys of a source that is not a relay. */
+const sourceKeys = ['from', ...certificateKeys, ...parameterKeys];
 export const fileKeys: readonly string[] = [
   'from',
   'sources',
@@ -32,6 +37,7 @@ export const fileKeys: readonly string[] = [
   'password',
   ...certificateKeys,
   ...parameterKeys,
+  ...relayKeys,
 ];
 
 interface FilesOptions {
@@ -39,6 +45,8 @@ interface FilesOptions {
   readonly hasTokenFile: boolean;
   /** The directory to which `template_file` is relative. Without it, no setting can name a local file. */
   readonly templateDirectory?: string;
+  /** Only a service has relays, and files without a source. */
+  readonly isService?: boolean;
   /** Defaults to `none`. */
   readonly allowedWrites?: AllowedWrites;
 }
@@ -62,14 +70,15 @@ export function parseFiles(files: Setting, workload: FilesOptions): readonly Fil
       file.fail('must be named with letters, digits and ._@+-, and must not start with two dots');
     if (reserved.includes(name)) file.fail('is a file that the agent writes itself; choose another name');
     const named = listNamedSources(file.allowKeys(fileKeys));
-    const sources = (named?.map(([, source]) => source) ?? [file]).map((source) => parseSource(source, workload));
+    const unnamed = workload.isService === true && isPlainText(file) ? [] : [file];
+    const sources = (named?.map(([, source]) => source) ?? unnamed).map((source) => parseSource(source, workload));
     const sourceNames = named?.map(([sourceName]) => sourceName);
-    return {
-      name,
-      sources,
-      format: parseTemplateSetting(file, sourceNames, workload.templateDirectory) ?? parseFormat(file),
-    };
+    const format = parseTemplateSetting(file, sourceNames, workload.templateDirectory) ?? parseFormat(file);
+    const spec = { name, sources, format };
+    requireRelayFields(spec, file);
+    return spec;
   });
+  requireDistinctRelays(files, specs);
   checkSourceCounts(
     files,
     specs.flatMap(({ sources }) => sources),
@@ -88,6 +97,22 @@ export function requireFewCertificates(files: readonly FileSpec[]): void {
     throw new ConfigError(`files must request at most ${untrustedCertificatesMax} different certificates`);
 }
 
+/** Reports whether a file has only a template that uses no variable. */
+function isPlainText(file: Setting): boolean {
+  const template = file.get('template');
+  return file.asEntries().length === 1 && template.isText && !/\{[{%]/.test(template.asText());
+}
+
+function requireDistinctRelays(files: Setting, specs: readonly FileSpec[]): void {
+  const relays = listRelaySources(specs);
+  for (const relay of relays) {
+    const others = relays.filter((other) => other !== relay);
+    if (others.some(({ rolePath }) => rolePath === relay.rolePath))
+      files.fail(`must have one port for the relay of ${relay.rolePath}`);
+    if (others.some(({ port }) => port === relay.port)) files.fail(`must have one relay at port ${relay.port}`);
+  }
+}
+
 function checkSourceCounts(files: Setting, sources: readonly FileSource[]): void {
   if (new Set(sources.map((source) => JSON.stringify(source))).size > sourcesPerWorkloadMax)
     files.fail(`must have at most ${sourcesPerWorkloadMax} different sources`);
@@ -100,18 +125,24 @@ export function listNamedSources(file: Setting): ReturnType<Setting['asEntries']
   const entries = file.get('sources').optional?.asEntries();
   if (entries === undefined) return undefined;
   if (entries.length === 0) file.get('sources').fail('must name at least one source');
-  for (const key of ['from', ...certificateKeys, ...parameterKeys])
-    file.get(key).optional?.fail('cannot be combined with sources');
+  for (const key of [...sourceKeys, ...relayKeys]) file.get(key).optional?.fail('cannot be combined with sources');
   for (const [name, source] of entries) {
     if (!/^(?!(true|false|nil|null|empty|blank|and|or|not|contains|forloop)$)[A-Za-z_]\w*$/.test(name))
       source.fail('must be named with letters, digits and _, and not with a keyword of Liquid');
-    if (!source.isText) source.allowKeys(['from', ...certificateKeys, ...parameterKeys]);
+    if (!source.isText) source.allowKeys([...sourceKeys, ...relayKeys]);
   }
   return entries;
 }
 
-/** @param file - A path, or a mapping with `from`. */
-function parseSource(file: Setting, { hasSpiffe, allowedWrites = 'none' }: FilesOptions): FileSource {
+/** @param file - A path, or a mapping with `from` or `relay`. */
+function parseSource(file: Setting, { hasSpiffe, isService, allowedWrites = 'none' }: FilesOptions): FileSource {
+  const relay = file.isText ? undefined : file.get('relay').optional;
+  if (relay !== undefined) {
+    if (isService !== true) relay.fail('is available only to a service, because nothing else starts a relay');
+    for (const key of sourceKeys) file.get(key).optional?.fail('cannot be combined with relay');
+    return parseRelaySource(file);
+  }
+  if (!file.isText) file.get('port').optional?.fail('needs relay');
   const from = file.isText ? file : file.get('from');
   const path = from.asSourcePath();
   if (path === 'svid' && !hasSpiffe) from.fail('is svid, but the workload has no spiffe');

@@ -13,6 +13,7 @@ import {
   TypeGuards,
   Value,
 } from 'liquidjs';
+import { filesVariable } from './files-variable.ts';
 import { defaultArguments, filters } from './filters.ts';
 import { locateError, TemplateError } from './template-error.ts';
 
@@ -115,6 +116,8 @@ class StrictParser extends Parser {
     for (const property of token.props) this.#checkOperand(property);
     const [root] = token.props;
     const names = this.#sourceNames;
+    if (TypeGuards.isWordToken(root) && root.content === filesVariable)
+      throw new TemplateError(`write $${filesVariable} as text, without {{ }}`);
     if (TypeGuards.isWordToken(root) && names?.includes(root.content) === false && !this.#localNames.has(root.content))
       throw new TemplateError(`"${root.content}" is not a source; the sources are ${names.join(', ')}`);
   }

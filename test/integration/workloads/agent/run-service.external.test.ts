@@ -206,17 +206,17 @@ it("logs in with a pod's projected token, and never sends the API server's", asy
   );
 });
 
-it("uses a developer's own token, lets -env override a variable, and says that it delivers no files", async () => {
-  const files = { 'api.json': { from: 'secret/shop/api', format: 'json' } };
+it("uses a developer's own token, lets -env override a variable, and names the files that it cannot deliver", async () => {
+  const files = { 'own.pem': { from: 'svid', format: 'pem' } };
   await declareService(cluster.node, 'laptop', { env: { ...env, URL: 'secret/shop/api#url' }, files });
-  await declareService(cluster.node, 'only-files', { files });
+  await declareService(cluster.node, 'empty');
   const variables = { LOCKSTEP_TOKEN: await cluster.createToken({ policies: ['shop'] }) };
   expect(await run('-service laptop -env URL=secret/shop/api#key', 'echo $API_URL $URL', variables).ended).toEqual({
     ...success('a b hunter2'),
-    error: expect.stringMatching(/^lockstep: the service "laptop" has files, which run does not deliver.*\n$/),
+    error: expect.stringMatching(/^lockstep: the file own.pem is not delivered, because .* SVID.*\n$/),
   });
-  expect(await run('-service only-files', 'echo started', variables).ended).toEqual(
-    failure(1, /"only-files": its definition has no env/),
+  expect(await run('-service empty', 'echo started', variables).ended).toEqual(
+    failure(1, /"empty": its definition has no env and no files/),
   );
   expect(await run('-service unknown', 'echo started', variables).ended).toEqual(
     failure(2, /cannot read the service "unknown"/),

@@ -7,6 +7,7 @@ import type { TestNode } from '../../../support/cluster/test-node.ts';
 import { getAt } from '../../../support/get-at.ts';
 import type { TestClient } from '../../../support/test-client.ts';
 import { containPrincipal, startContainment } from '../../access/containment/containment.fixture.ts';
+import { runLockstep } from '../agent/services.fixture.ts';
 import { enrollHost, readCheck, readStatus, report } from './diagnosis.fixture.ts';
 import { createTeam, logInOnHost, manageServices, prepareNamespace, rule } from './team.fixture.ts';
 
@@ -123,6 +124,24 @@ test('a failure halts the revision, fails the check, and a new revision starts a
     expect([await host.ask(), await host.pass()]).toEqual(['try 3', 'run 3']);
   }
   expect([(await read()).state, (await readCheck(team, name)).ok]).toEqual(['complete', true]);
+});
+
+test("a bad shared key halts each service's rollout, and one rollback repairs all of them", async () => {
+  const put = (key: string) => root.send('POST', 'secret/data/shop/shared-key', { data: { key } });
+  await put('good');
+  const services = [
+    await startService({ env: { KEY: 'secret/shop/shared-key#key' } }),
+    await startService({ env: {}, files: { key: { from: 'secret/shop/shared-key', field: 'key' } } }),
+  ];
+  const readStates = () => Promise.all(services.map(async ({ read }) => (await read()).state));
+  await put('bad');
+  for (const { a, b } of services)
+    expect([await a.ask(), await a.fail(), await b.ask()]).toEqual(['try 2', 'run 1', 'run 1']);
+  expect(await readStates()).toEqual(['halted', 'halted']);
+  expect(await runLockstep(node, 'kv rollback --version=1 secret/shop/shared-key')).toMatchObject({ code: 0 });
+  for (const { a, b, c, d } of services)
+    for (const host of [a, b, c, d]) expect([await host.ask(), await host.pass()]).toEqual(['try 3', 'run 3']);
+  expect(await readStates()).toEqual(['complete', 'complete']);
 });
 
 test('a new revision waits until the failed host has returned to its previous values', async () => {

@@ -1,11 +1,10 @@
 // Lets the user edit a secret in her own editor, through a file that does not outlive the command.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { restrictToUser } from '@lockstep/platform/files';
+import { writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { getOperatingSystem } from '@lockstep/platform/operating-system';
+import { createPrivateFolder, removePrivateFolder } from '@lockstep/platform/private-folder';
 import { createLocalError } from '../../program/failure.ts';
 import type { Terminal } from '../../program/terminal.ts';
 import { readTextFile } from '../../program/text-input.ts';
@@ -25,7 +24,7 @@ export async function editText(terminal: Terminal, fileName: string, text: strin
   let folder: string | undefined;
   let editor: ChildProcess | undefined;
   const cleanUp = (): void => {
-    if (folder !== undefined) rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+    if (folder !== undefined) removePrivateFolder(folder);
     for (const signal of endingSignals) process.off(signal, onSignal);
     process.off('exit', cleanUp);
   };
@@ -44,8 +43,12 @@ export async function editText(terminal: Terminal, fileName: string, text: strin
   process.on('exit', cleanUp);
 
   try {
-    folder = createPrivateFolder(terminal);
-    restrictToUser(folder);
+    const { path, isInMemory } = createPrivateFolder('lockstep-edit-', terminal.environment);
+    folder = path;
+    if (!isInMemory)
+      terminal.printError(
+        `This system has no folder in memory, so the secret is in ${dirname(path)} while you edit it.\n`,
+      );
     const file = join(folder, fileName);
     writeFileSync(file, text, { mode: 0o600 });
     editor = startEditor(commandLine, file, terminal);
@@ -59,20 +62,6 @@ export async function editText(terminal: Terminal, fileName: string, text: strin
   } finally {
     cleanUp();
   }
-}
-
-/** Prefers a folder in memory, from which a deleted file cannot be recovered. */
-function createPrivateFolder({ environment, printError }: Terminal): string {
-  const inMemory = getOperatingSystem() === 'linux' ? [environment['XDG_RUNTIME_DIR'] || [], '/dev/shm'].flat() : [];
-  for (const parent of inMemory) {
-    try {
-      return mkdtempSync(join(parent, 'lockstep-edit-'));
-    } catch {
-      // The folder is missing or read-only, as in some containers.
-    }
-  }
-  printError(`This system has no folder in memory, so the secret is in ${tmpdir()} while you edit it.\n`);
-  return mkdtempSync(join(tmpdir(), 'lockstep-edit-'));
 }
 
 /** As in Git, a shell reads the editor's command line, so that it can have arguments. */

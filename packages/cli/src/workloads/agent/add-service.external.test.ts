@@ -69,3 +69,9 @@ test.each([
 test("the unit creates the user's home, apart from the directories of other programs", async () => {
   expect((await printUnit(['dpkg', '--', 'true'])).out).toContain('\nStateDirectory=lockstep-services/dpkg\n');
 });
+
+test("the unit has the service's directory in place of $LOCKSTEP_FILES", async () => {
+  const { out } = await printUnit(['chat', '--env', 'A=${LOCKSTEP_FILES}/a', '--', 'chat', '-c', '$LOCKSTEP_FILES/b']);
+  expect(out).toContain('\nEnvironment=A=/run/lockstep/chat/a\n');
+  expect(out).toContain(' chat chat -c /run/lockstep/chat/b\n');
+});

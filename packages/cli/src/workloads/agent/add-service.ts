@@ -1,11 +1,12 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findServiceAccount } from '@lockstep/agent/config/accounts';
 import { readAgentConfig } from '@lockstep/agent/config/agent-config';
 import { readAgentStatus, reportRestart } from '@lockstep/agent/daemon/read-status';
 import { shell } from '@lockstep/contract/command-line';
+import { describeUnquotedFile } from '@lockstep/service/delivery/files-variable';
 import { createLocalError } from '../../program/failure.ts';
 import { formatPrintable } from '../../program/output.ts';
 import type { Terminal } from '../../program/terminal.ts';
@@ -63,6 +64,8 @@ export async function addService(
   runProgram(['systemctl', 'reload', 'lockstep-agent'], 'Start lockstep-agent, and run this command again.');
   const hint = `To find the cause, run ${shell`lockstep agent status ${name}`} and ${shell`journalctl -u ${name}`}.`;
   runProgram(['systemctl', 'start', `lockstep-agent-wait@${name}.service`], hint);
+  const warning = describeUnquotedFile(command, readdirSync(join(directory, name)));
+  if (warning !== undefined) terminal.printError(`Warning: ${warning}.\n`);
   if (existing !== undefined) runProgram(['systemctl', 'try-restart', unit], hint);
   runProgram(['systemctl', 'enable', '--now', unit], hint);
   terminal.print('Waiting for the health check.\n');

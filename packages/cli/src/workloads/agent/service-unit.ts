@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { insertFolder } from '@lockstep/service/delivery/files-variable';
 import { relaysFileName } from '@lockstep/service/delivery/parse-relay';
 import { createLocalError } from '../../program/failure.ts';
 
@@ -45,11 +46,12 @@ export function formatServiceUnit({ name, directory, command, variables, metrics
   if (variables.some((variable) => !/^[A-Za-z_]\w*=/.test(variable)))
     throw createLocalError('--env must be NAME=VALUE');
   // EnvironmentFile takes a pattern, and has no quoting. The directory and the address also appear in the script.
-  if (/[*?[\\"'`$%\p{Cc}]/u.test(directory))
+  if (/[*?[{}\\"'`$%\p{Cc}]/u.test(directory))
     throw createLocalError("systemd cannot read a file in the agent's directory; rename it");
   if (metricsAddress !== undefined && !/^([\w.-]+|\[[\da-fA-F:.]+\]):\d+$/.test(metricsAddress))
     throw createLocalError('--metrics-address must be a host and a port, such as 127.0.0.1:9187');
-  const environment = variables.length === 0 ? '' : `Environment=${variables.map(quoteWord).join(' ')}\n`;
+  const expand = (text: string): string => insertFolder(text, join(directory, name));
+  const environment = variables.length === 0 ? '' : `Environment=${variables.map(expand).map(quoteWord).join(' ')}\n`;
   const metricsOption = metricsAddress === undefined ? '' : ` --metrics-address "${metricsAddress}"`;
   const run = `${lockstepProgram} run --service ${name} --only-relays${metricsOption}`;
   const script = `test -e "${join(directory, name, relaysFileName)}" && exec ${run} -- "$$@"; exec "$$@"`;
@@ -65,7 +67,7 @@ User=${name}
 StateDirectory=${getStateDirectory(name)}
 StateDirectoryMode=0700
 ${environment}EnvironmentFile=${join(directory, name, 'env')}
-ExecStart=/bin/sh -c '${script}' ${name} ${formatUnitCommand(command)}
+ExecStart=/bin/sh -c '${script}' ${name} ${formatUnitCommand(command.map(expand))}
 SyslogIdentifier=${name}
 # lockstep run passes SIGTERM on to the program, which would otherwise get it twice.
 KillMode=mixed

@@ -1,6 +1,5 @@
 import { statSync } from 'node:fs';
-import { formatUrl, type RelayAddress, revealUrl } from '@lockstep/agent/relay/address';
-import { generatePassword } from '@lockstep/agent/relay/relay-set';
+import { formatUrl, generatePassword, type RelayAddress, revealUrl } from '@lockstep/agent/relay/address';
 import { type ServeRelaysOptions, serveRelays } from '@lockstep/agent/relay/serve-relays';
 import { ReservedVariablesError } from '@lockstep/agent/run/environment';
 import { Secret } from '@lockstep/contract/secret';
@@ -10,9 +9,15 @@ import { command } from '../../program/command.ts';
 import { createLocalError } from '../../program/failure.ts';
 import { parseWholeNumber } from '../../program/option-values.ts';
 import { replaceControlCharacters } from '../../program/output.ts';
-import { explainFailure, parseMetricsAddress, selectAccess, toConnection } from '../run/run-connection.ts';
+import {
+  explainFailure,
+  parseMetricsAddress,
+  type RunAccess,
+  selectAccess,
+  toConnection,
+} from '../run/run-connection.ts';
 import { createVariableOptions, explainConsent } from '../consent/run-consent.ts';
-import { agentConfigDefault, getRelayLogin, type LoginFlags } from '../run/run-login.ts';
+import { agentConfigDefault, describeServiceFiles, getRelayLogin, type LoginFlags } from '../run/run-login.ts';
 import type { Terminal } from '../../program/terminal.ts';
 import { readOptionalFile, writePrivateFile } from '../../program/user-files.ts';
 import { buildRelayStatusCommand } from './relay-status.ts';
@@ -68,8 +73,10 @@ async function runRelay(path: string | undefined, flags: RelayFlags, terminal: T
   if (flags.wrapTtl !== undefined) throw createLocalError('relay cannot use wrapped responses; remove --wrap-ttl');
   if (port !== undefined && (port < 1 || port > 65_535)) throw createLocalError('--port must be from 1 to 65535');
   const log = (message: string): void => terminal.printError(`lockstep: ${replaceControlCharacters(message)}\n`);
-  const mappings = await selectMappings(path, flags, log);
+  if (path === undefined ? flags.service === undefined : !rolePathPattern.test(path))
+    throw createLocalError(`give --service, or ${rolePathRule}`);
   const access = await selectAccess(flags, terminal);
+  const mappings = await selectMappings(path, access, terminal, log);
   // As process 1 of a container, the relay would ignore a signal that has no handler.
   const stopped = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => stopped.abort());
@@ -88,7 +95,8 @@ async function runRelay(path: string | undefined, flags: RelayFlags, terminal: T
         writeEnv === undefined
           ? undefined
           : { options: createVariableOptions(access, terminal), write: (text) => writePrivateFile(writeEnv, text) },
-      onReady: (addresses) => announce(addresses, flags, terminal),
+      onReady: (addresses, hasFileRelays) =>
+        announce(addresses, hasFileRelays || (passwordFile ?? writeEnv) !== undefined, terminal),
       signal: stopped.signal,
       log,
       now: Date.now,
@@ -101,20 +109,20 @@ async function runRelay(path: string | undefined, flags: RelayFlags, terminal: T
 
 async function selectMappings(
   path: string | undefined,
-  { service }: RelayFlags,
+  { selected, flags: { service = '' } }: RunAccess,
+  terminal: Terminal,
   log: (message: string) => void,
 ): Promise<ServeRelaysOptions['mappings']> {
-  if (path === undefined && service !== undefined) {
+  if (path === undefined) {
     const { createServiceMappingsReader } = await import('@lockstep/agent/run/service-mappings');
     return createServiceMappingsReader(service, {
+      ...describeServiceFiles(selected, service, terminal),
       overrides: [],
-      hasAgent: false,
       keepsToken: false,
       hasOnlyRelays: true,
       log,
     });
   }
-  if (path === undefined || !rolePathPattern.test(path)) throw createLocalError(`give --service, or ${rolePathRule}`);
   return [
     { kind: 'relay', origin: 'relay', declaredIn: 'option', name: 'DATABASE_URL', rolePath: path, format: undefined },
   ];
@@ -143,11 +151,6 @@ function readOrCreatePassword(file: string): Secret {
 }
 
 /** A container's output ends up in logs, so the URLs have the password only if no file has it. */
-function announce(
-  addresses: readonly RelayAddress[],
-  { passwordFile, writeEnv }: RelayFlags,
-  { print }: Terminal,
-): void {
-  const printsPassword = passwordFile === undefined && writeEnv === undefined;
-  for (const address of addresses) print(`${printsPassword ? revealUrl(address) : formatUrl(address)}\n`);
+function announce(addresses: readonly RelayAddress[], isPasswordInFile: boolean, { print }: Terminal): void {
+  for (const address of addresses) print(`${isPasswordInFile ? formatUrl(address) : revealUrl(address)}\n`);
 }

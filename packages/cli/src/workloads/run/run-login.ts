@@ -4,11 +4,13 @@ import { existsSync } from 'node:fs';
 import type { AgentSettings } from '@lockstep/agent/config/agent-config';
 import type { LoginMethod } from '@lockstep/agent/login/login-methods';
 import type { ServiceLogin } from '@lockstep/agent/run/service-login';
+import type { ServiceMappingsOptions } from '@lockstep/agent/run/service-mappings';
 import { readSavedMembers } from '@lockstep/agent/workload/saved-cluster';
 import { workloadNamePattern, workloadNameRule } from '@lockstep/agent/workload/workload-name';
 import { shuffleAddresses } from '@lockstep/client/addresses';
 import type { ClientOptions } from '@lockstep/client/client';
 import { shell } from '@lockstep/contract/command-line';
+import { filesVariable } from '@lockstep/service/delivery/files-variable';
 import { serviceRolePrefix } from '@lockstep/service/names';
 import { CliConnectionError, CliError, createLocalError } from '../../program/failure.ts';
 import { selectStandardProxy } from '../../connection/proxy-variables.ts';
@@ -53,6 +55,19 @@ export async function selectLogin(flags: LoginFlags, { environment }: Terminal):
 export function isServiceIdentity(selected: ServiceLogin, service: string): boolean {
   if (selected.kind !== 'place') return selected.kind === 'agent';
   return 'role' in selected.login && selected.login.role === serviceRolePrefix + service;
+}
+
+/** Returns who may have written a service's files already, and whose PKI roles apply. */
+export function describeServiceFiles(
+  selected: ServiceLogin,
+  service: string | undefined,
+  { environment }: Terminal,
+): Pick<ServiceMappingsOptions, 'agentDirectory' | 'inheritedFolder' | 'isServiceIdentity'> {
+  return {
+    agentDirectory: selected.kind === 'agent' ? selected.directory : undefined,
+    inheritedFolder: environment[filesVariable] || undefined,
+    isServiceIdentity: service !== undefined && isServiceIdentity(selected, service),
+  };
 }
 
 /** Returns the login with which a relay gets a token for each account. Without one, it uses the user's token. */

@@ -13,6 +13,7 @@ import type { ClientOptions } from '@lockstep/client/client';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import { isPipe } from '@lockstep/platform/files';
 import { batchArgumentErrorCode } from '@lockstep/platform/spawn-program';
+import { filesVariable } from '@lockstep/service/delivery/files-variable';
 import type { Command } from 'commander';
 import { command } from '../../program/command.ts';
 import { CliError, createLocalError } from '../../program/failure.ts';
@@ -28,7 +29,7 @@ import {
   toConnection,
   tokenVariables,
 } from './run-connection.ts';
-import { agentConfigDefault, type LoginFlags } from './run-login.ts';
+import { agentConfigDefault, describeServiceFiles, type LoginFlags } from './run-login.ts';
 import type { ClientSettings } from '../../connection/settings.ts';
 import type { Terminal } from '../../program/terminal.ts';
 import { readTextFile } from '../../program/text-input.ts';
@@ -69,7 +70,7 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     .argument('[command...]', 'the program and its arguments; --explain needs none')
     .option(
       '--service <name>',
-      "set the service's variables, and log in as the service in a CI job, in a pod or on an enrolled host",
+      "deliver the service's variables and files, and log in as the service in a CI job, in a pod or on an enrolled host",
     )
     .option('--agent-config <file>', `with --service: the file of this host's agent (default: ${agentConfigDefault})`)
     .option(
@@ -90,7 +91,7 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     )
     .option(
       '--only-relays',
-      "with --service: set only the variables of relays, because the agent's env file has the others",
+      'with --service: only serve the relays and set their variables, because the agent delivers the rest',
     )
     .option('--metrics-address <host:port>', "serve the relays' /metrics, and their status for lockstep relay status")
     .option('--preserve-env', 'let the variables of your environment override the secrets')
@@ -99,7 +100,10 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
       '--login <method,key=value,...>',
       "log in with a method and the keys of the agent's login, or with github-actions or gitlab",
     )
-    .option('--restart', 'restart the command when a variable changes or a lease cannot be renewed')
+    .option(
+      '--restart',
+      'restart the command when it crashes, when a variable or a file changes, or when a lease cannot be renewed',
+    )
     .option('--poll-interval <duration>', 'with --restart: how often to check for changes (default: 10s)')
     .option(
       '--stop-timeout <duration>',
@@ -157,7 +161,11 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
   try {
     return await runWithSecrets({
       command: args,
-      mappings: await selectMappings(flags, terminal, { hasAgent: selected.kind === 'agent', keepsToken, log }),
+      mappings: await selectMappings(flags, terminal, {
+        ...describeServiceFiles(selected, flags.service, terminal),
+        keepsToken,
+        log,
+      }),
       restart: parseRestart(flags),
       stopTimeoutMs: parseMs('--stop-timeout', flags.stopTimeout ?? '10s'),
       connection: {
@@ -171,7 +179,7 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
       inheritance: { ...inherited, environment },
       variableOptions: {
         ...createVariableOptions(access, terminal),
-        preserved: flags.preserveEnv === true ? environment : undefined,
+        preserved: flags.preserveEnv === true ? removeVariables(environment, [filesVariable]) : undefined,
       },
       reviewVariables,
       onValues: environment['GITHUB_ACTIONS'] === 'true' ? (values) => mask(values, flags, terminal) : undefined,

@@ -179,7 +179,7 @@ function listSources({
 
 function listFileSources(entry: string, { relay, from = relay, sources, field }: ServiceFile): readonly Source[] {
   return Object.entries(isJsonObject(sources) ? sources : { from }).flatMap(([name, source]) => {
-    const path = isJsonObject(source) ? source['from'] : source;
+    const path = isJsonObject(source) ? (source['from'] ?? source['relay']) : source;
     if (typeof path !== 'string') return [];
     return { entry: `${entry} ${name}`, path, field: typeof field === 'string' ? field : undefined };
   });

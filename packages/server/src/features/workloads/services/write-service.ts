@@ -12,7 +12,7 @@ import { jobEventsFactVersion, namesJobEvents } from '@lockstep/service/job-even
 import { servicesPerNamespaceMax } from '@lockstep/service/limits';
 import { getLoginMount, includesPlace } from '@lockstep/service/places';
 import { listNeeds } from '@lockstep/service/needs';
-import type { ParsedService } from '@lockstep/service/parse-definition';
+import { type ParsedService, usesFilesVariable } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { type ServiceFact, type ServiceRecord, serviceRecordCodec } from '../../../apply/services/facts.generated.ts';
@@ -46,6 +46,9 @@ import { findFileReservation } from '@lockstep/service/delivery/reserved-variabl
 import { listKvRequirements } from '@lockstep/service/required-fields';
 import { findRequestViolation } from './allowed-requests.ts';
 
+/** A node of an earlier version cannot parse such files, and would derive another delivery. */
+const fileKindsFactVersion = 15;
+
 interface WriteOptions {
   /** True to run every check, and return the derived objects instead of recording them. */
   readonly isDryRun: boolean;
@@ -70,6 +73,8 @@ export async function writeService(
   const before = readService(runtime, requests.scope, name);
   requireVersion(name, before, cas);
   rejectShellVariables(service);
+  if (usesFilesVariable(definition) || service.files.some(hasRelayOrNoSource))
+    requireFactVersion(call, fileKindsFactVersion, '$LOCKSTEP_FILES, or a file with a relay or without a source,');
   if (namesJobEvents(definition.runs_on)) requireFactVersion(call, jobEventsFactVersion, 'a list of events in a place');
   requireMembership(runtime, call, name, before?.definition.owner ?? definition.owner);
   requireAllowedOwner(runtime, call, service, before?.definition.owner);
@@ -117,6 +122,10 @@ export async function writeService(
     events: [buildEvent('write', name)],
     reply,
   };
+}
+
+function hasRelayOrNoSource({ sources }: ParsedService['files'][number]): boolean {
+  return sources.length === 0 || sources.some(({ kind }) => kind === 'relay');
 }
 
 function requireVersion(name: string, current: StoredService | undefined, cas: number | undefined): void {
