@@ -43,10 +43,12 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
+function getAccess(): NodeJS.ProcessEnv {
+  return { LOCKSTEP_ADDR: cluster.node.http, LOCKSTEP_CACERT: cluster.node.caFile, LOCKSTEP_TOKEN: memberToken };
+}
+
 function start(args: readonly string[], variables: NodeJS.ProcessEnv = {}): Program {
-  const { http: LOCKSTEP_ADDR, caFile: LOCKSTEP_CACERT } = cluster.node;
-  const env = { LOCKSTEP_ADDR, LOCKSTEP_CACERT, LOCKSTEP_TOKEN: memberToken, XDG_RUNTIME_DIR: programFolder };
-  return startProgram([...lockstep, ...args], { ...env, ...variables });
+  return startProgram([...lockstep, ...args], { ...getAccess(), XDG_RUNTIME_DIR: programFolder, ...variables });
 }
 
 const run = (options: string, command: readonly string[], variables?: NodeJS.ProcessEnv): Program =>
@@ -288,6 +290,26 @@ test('without --restart, a certificate is renewed in place, and a lease is share
   const first = readSerial();
   await expect.poll(readSerial).not.toBe(first);
   expect([readFileSync(`${folder}/name`, 'utf8'), program.lines.length]).toEqual([name, 1]);
+});
+
+test('a command that needs its token only for its files outlives the token', async () => {
+  const LOCKSTEP_TOKEN = await cluster.createToken({ policies: ['member'], ttl: 3, explicit_max_ttl: 5 });
+  await using program = run('--service small', printFolder, { LOCKSTEP_TOKEN });
+  const folder = await waitForLine(program);
+  await expect.poll(() => program.errorLines.join()).toContain('the files are no longer renewed, because the token');
+  expect([program.child.exitCode, readFileSync(`${folder}/key`, 'utf8')]).toEqual([null, 'hunter2']);
+});
+
+test('without a folder in memory, run uses a private one on disk, and removes it', async (context) => {
+  context.skip(process.getuid?.() !== 0, 'needs root, for a mount namespace');
+  const withoutMemory = ['unshare', '--mount', 'sh', '-ec', 'mount -n -t tmpfs -o ro none /dev/shm; exec "$@"', 'sh'];
+  const script = 'stat -c "%a %n" $LOCKSTEP_FILES; cat $LOCKSTEP_FILES/key';
+  const args = [...withoutMemory, ...lockstep, 'run', '--service', 'small', '--', 'sh', '-c', script];
+  const { out, error } = await startProgram(args, { ...getAccess(), XDG_RUNTIME_DIR: '', TMPDIR: programFolder }).ended;
+  const [mode, folder = '', key] = out.split(/\s/);
+  expect([mode, dirname(dirname(folder)), key]).toEqual(['700', programFolder, 'hunter2']);
+  expect(error).toContain('no folder in memory');
+  expect(existsSync(dirname(folder))).toBe(false);
 });
 
 test('run warns of an argument in which a shell has already replaced the variable', async () => {

@@ -3,13 +3,7 @@
 import { fileKeys, parseFiles } from './delivery/parse-files.ts';
 import { ConfigError, parseSettings, type Setting, SettingError } from './delivery/setting.ts';
 import { untrustedCertificatesMax } from './delivery/limits.ts';
-import {
-  type CertificateRequest,
-  type FileSource,
-  type FileSpec,
-  listRelaySources,
-  type Mapping,
-} from './delivery/file-spec.ts';
+import { type CertificateRequest, type FileSource, type FileSpec, type Mapping } from './delivery/file-spec.ts';
 import { refersToFolder } from './delivery/files-variable.ts';
 import { relaysFileName } from './delivery/parse-relay.ts';
 import { parseServiceVariables } from './delivery/parse-variables.ts';
@@ -21,8 +15,6 @@ import { type KeyPath, ServiceError } from './service-error.ts';
 
 /** Maximum entries of each of `env`, `allow` and `files`. An agent writes at most 100 files for a workload. */
 const entriesMax = 48;
-
-const builtInFileRule = 'is a file that the agent writes itself; choose another name';
 
 /** A valid definition. */
 export interface ParsedService {
@@ -106,8 +98,6 @@ function parseRoot(root: Setting): Omit<ParsedService, 'name'> {
   requireDistinctFiles(env, files);
   const fileOptions = { hasSpiffe: true, hasTokenFile: true, isService: true };
   const specs = files.length === 0 ? [] : parseFiles(root.get('files'), fileOptions);
-  if (variables.some(({ kind }) => kind === 'relay') || listRelaySources(specs).length > 0)
-    files.find(([name]) => name === relaysFileName)?.[1].fail(builtInFileRule);
   const sources = specs.flatMap((spec) => listFileSources(spec, root.get('files').get(spec.name)));
   const certificates = sources.filter(({ source }) => source.kind === 'certificate');
   if (new Set(certificates.map(({ source }) => JSON.stringify(source))).size > untrustedCertificatesMax)
@@ -184,19 +174,26 @@ function parseRollout(rollout: Setting): NonNullable<ServiceDefinition['rollout'
   return { max_parallel: limit.asText(/^([1-9]\d{0,3}|([1-9]\d?|100)%)$/, 'from 1 to 9999, or from 1% to 100%') };
 }
 
-/** An agent writes `env`, `peers`, and a file for each prefix. */
+/** An agent writes `env`, `peers`, `relays`, and a file for each prefix. */
 function requireDistinctFiles(env: ReturnType<Setting['asEntries']>, files: ReturnType<Setting['asEntries']>): void {
   const taken = new Set(['env', 'peers']);
+  if ([...env, ...files].some(([, entry]) => hasRelay(entry))) taken.add(relaysFileName);
   for (const [prefix, setting] of env.filter(([, value]) => value.isText && !value.asText().includes('#'))) {
     const file = `${prefix.toLowerCase()}.env`;
     if (taken.has(file)) setting.fail(`differs from another prefix only in case, and both would write ${file}`);
     taken.add(file);
   }
   for (const [name, file] of files) {
-    if (taken.has(name)) file.fail(builtInFileRule);
+    if (taken.has(name)) file.fail('is a file that the agent writes itself; choose another name');
     if (file.isMapping) file.get('template_file').optional?.fail('is not available to a service; use template');
     file.allowKeys(serviceFileKeys);
   }
+}
+
+function hasRelay(entry: Setting): boolean {
+  if (!entry.isMapping) return false;
+  const sources = entry.get('sources').isMapping ? entry.get('sources').asEntries() : [];
+  return entry.get('relay').optional !== undefined || sources.some(([, source]) => hasRelay(source));
 }
 
 function listFileSources({ name, sources, format }: FileSpec, file: Setting): readonly DeclaredSource[] {

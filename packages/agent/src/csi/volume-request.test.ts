@@ -96,6 +96,18 @@ describe('volume attributes', () => {
       );
   });
 
+  it("can say where a service's volume is mounted", () => {
+    const parse = (path: string) => parseVolumeAttributes({ service: 'orders', mount_path: path }, settings);
+    expect(parse('/run/lockstep')).toMatchObject({ mountPath: '/run/lockstep' });
+    for (const path of ['run', '/run/', '/{{ a }}']) expect(() => parse(path)).toThrow('mount_path must be');
+    expect(() => parseAttributes({ mount_path: '/run' })).toThrow('mount_path needs service');
+  });
+
+  it('cannot have a relay without a service', () => {
+    const files = 'a: { relay: database/creds/a, port: 5433, field: password }';
+    expect(() => parseAttributes({ files })).toThrow('relay is available only to a service');
+  });
+
   it.each([
     'address',
     'ca_cert',

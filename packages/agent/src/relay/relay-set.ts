@@ -9,7 +9,7 @@ import type { Relay, RelayOptions } from './relay.ts';
 import type { RelayStatus } from './status.ts';
 
 export interface RelaySetOptions {
-  /** The port of the first relay that no file has. Each further one has the next port. By default, each has a free one. */
+  /** The port of the first relay that no file has. Each further one has the next. By default, each has a free one. */
   readonly firstPort?: number | undefined;
   /** By default, each such relay has a random password. */
   readonly password?: Secret | undefined;
@@ -50,7 +50,8 @@ export class RelaySet {
   }
 
   /**
-   * Starts the relays that a plan adds. A variable shares the relay that a file has for its role. Calls must not overlap.
+   * Starts the relays that a plan adds. A variable shares the relay that a file has for its role.
+   * Calls must not overlap.
    *
    * @throws {RequestError} If the cluster or a database refuses, or cannot be reached.
    * @throws {MappingError} If a port cannot be used.

@@ -1,7 +1,8 @@
 // The file `relays` tells the process that serves a service's relays which ports and passwords the other files have.
-import { readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { getErrorCode } from '@lockstep/contract/errors';
+import { readTextFile } from '@lockstep/client/text-file';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { relaysFileName } from '@lockstep/service/delivery/parse-relay';
 import { ConfigError, parseSettings } from '@lockstep/service/delivery/setting';
@@ -24,9 +25,8 @@ export function readFileRelays(directory: string): readonly FileRelay[] {
 
 function readIfPresent(path: string): string {
   try {
-    return readFileSync(path, 'utf8');
+    return existsSync(path) ? readTextFile(path) : '{}';
   } catch (cause) {
-    if (getErrorCode(cause) === 'ENOENT') return '{}';
-    throw new ConfigError(`cannot read ${path} (${getErrorCode(cause)}); run the command as the service's user`);
+    throw new ConfigError(getErrorMessage(cause), { cause });
   }
 }

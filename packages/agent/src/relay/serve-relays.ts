@@ -1,4 +1,5 @@
 // `lockstep relay`: relays without a command, for a pod's sidecar or a graphical client.
+import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { ClientOptions } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
@@ -86,10 +87,11 @@ async function resolvePlan(
   { mappings, signal }: ServeRelaysOptions,
 ): Promise<RunPlan> {
   if (typeof mappings !== 'function') return planVariables(mappings);
-  if (login === undefined) return await mappings(client, signal);
+  const openFolder = (): never => assert.fail('a plan of relays has no files');
+  if (login === undefined) return await mappings(client, signal, openFolder);
   const session = openSession(client, { connection, login, onError });
   try {
-    return await mappings(session, signal);
+    return await mappings(session, signal, openFolder);
   } finally {
     await session.logOut();
   }

@@ -22,7 +22,7 @@ export interface RunPlan {
 export type ReadPlan = (
   client: SourceClient,
   signal: AbortSignal,
-  openFolder?: () => Promise<string>,
+  openFolder: () => Promise<string>,
 ) => Promise<RunPlan>;
 
 export function planVariables(mappings: readonly Mapping[]): RunPlan {

@@ -59,7 +59,7 @@ export function createServiceMappingsReader(service: string, options: ServiceMap
       if (own.length + overrides.length + files.length === 0 && !options.keepsToken)
         throw new MappingError('its definition has no env and no files');
       const needsFolder = files.length > 0 || refersToFolder(JSON.stringify(own));
-      const folder = needsFolder ? (agentDirectory ?? (await openFolder?.())) : undefined;
+      const folder = needsFolder ? (agentDirectory ?? (await openFolder())) : undefined;
       const all = [
         ...own.map((mapping) => insertFolderInMapping(mapping, folder)),
         ...overrides,

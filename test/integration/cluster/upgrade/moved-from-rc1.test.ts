@@ -106,6 +106,19 @@ describe('a cluster that has finished its move', () => {
     }
   });
 
+  test('stores no file that an earlier node would misread before it finishes the upgrade', async () => {
+    const node = await play({ directory: createDirectory(), from: 'the first entry' });
+    for (const file of [
+      { relay: 'database/creds/shop', port: 5433, field: 'password' },
+      { from: 'secret/shop', template: '$LOCKSTEP_FILES/a' },
+      { template: 'text' },
+    ]) {
+      const data = { owner: 'shop', runs_on: { hosts: 'web' }, files: { file } };
+      const writing = node.send({ operation: 'write', path: 'sys/services/a', data, token: recording.rootToken });
+      await expect(writing).rejects.toThrow('without a source, needs a finished upgrade');
+    }
+  });
+
   test('finishes the upgrade to this build', async () => {
     const node = await play({ directory: createDirectory(), from: 'the first entry' });
     await node.send({ operation: 'write', path: 'sys/cluster/upgrade', token: recording.rootToken });

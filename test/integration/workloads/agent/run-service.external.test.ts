@@ -118,6 +118,7 @@ it("follows the definition and the secrets of a service with its own login, as a
   const service = new PodService(context, {
     name: 'volume',
     service: 'volume',
+    mountPath: '/mnt/lockstep',
     access: { kind: 'agent' },
     directory,
     stateDirectory: `${directory}-state`,
@@ -133,6 +134,9 @@ it("follows the definition and the secrets of a service with its own login, as a
   await cluster.write('secret/data/shop/volume', { data: { key: 'two' } });
   await expect.poll(() => read('env')).toBe('KEY=two\n');
   expect(['token', 'svid.pem'].map(read)).toEqual(before);
+  await declareService(cluster.node, 'volume', { ...place, files: { conf: { template: '$LOCKSTEP_FILES/svid.pem' } } });
+  await expect.poll(() => read('env')).toBe('LOCKSTEP_FILES=/mnt/lockstep\n');
+  expect(read('conf')).toBe('/mnt/lockstep/svid.pem');
 });
 
 it('logs in from GitLab CI at the mount that -login names', async () => {
