@@ -3,7 +3,8 @@
 import { fileKeys, parseFiles } from './delivery/parse-files.ts';
 import { ConfigError, parseSettings, type Setting, SettingError } from './delivery/setting.ts';
 import { untrustedCertificatesMax } from './delivery/limits.ts';
-import type { CertificateRequest, FileSource, FileSpec, Mapping } from './delivery/file-spec.ts';
+import { type CertificateRequest, type FileSource, type FileSpec, type Mapping } from './delivery/file-spec.ts';
+import { refersToFolder } from './delivery/files-variable.ts';
 import { relaysFileName } from './delivery/parse-relay.ts';
 import { parseServiceVariables } from './delivery/parse-variables.ts';
 import type { ServiceDefinition, ServiceFile, ServiceIdentity, ServicePlace } from '@lockstep/reports/service-reports';
@@ -95,7 +96,8 @@ function parseRoot(root: Setting): Omit<ParsedService, 'name'> {
   const rollout = root.get('rollout').optional;
   if (!('hosts' in place)) rollout?.fail('needs runs_on.hosts, because only agents take part in a rollout');
   requireDistinctFiles(env, files);
-  const specs = files.length === 0 ? [] : parseFiles(root.get('files'), { hasSpiffe: true, hasTokenFile: true });
+  const fileOptions = { hasSpiffe: true, hasTokenFile: true, isService: true };
+  const specs = files.length === 0 ? [] : parseFiles(root.get('files'), fileOptions);
   const sources = specs.flatMap((spec) => listFileSources(spec, root.get('files').get(spec.name)));
   const certificates = sources.filter(({ source }) => source.kind === 'certificate');
   if (new Set(certificates.map(({ source }) => JSON.stringify(source))).size > untrustedCertificatesMax)
@@ -123,6 +125,11 @@ function parseRoot(root: Setting): Omit<ParsedService, 'name'> {
       (list) => list.toSorted((a, b) => compare(a.keyPath.join('/'), b.keyPath.join('/'))),
     ),
   };
+}
+
+/** Reports whether a definition's variables or files have `$LOCKSTEP_FILES`. */
+export function usesFilesVariable({ env, files }: ServiceDefinition): boolean {
+  return refersToFolder(JSON.stringify([env, files]));
 }
 
 const compare = (a: string, b: string): number => Number(a > b) - Number(a < b);
@@ -170,7 +177,7 @@ function parseRollout(rollout: Setting): NonNullable<ServiceDefinition['rollout'
 /** An agent writes `env`, `peers`, `relays`, and a file for each prefix. */
 function requireDistinctFiles(env: ReturnType<Setting['asEntries']>, files: ReturnType<Setting['asEntries']>): void {
   const taken = new Set(['env', 'peers']);
-  if (env.some(([, value]) => value.isMapping && value.get('relay').optional)) taken.add(relaysFileName);
+  if ([...env, ...files].some(([, entry]) => hasRelay(entry))) taken.add(relaysFileName);
   for (const [prefix, setting] of env.filter(([, value]) => value.isText && !value.asText().includes('#'))) {
     const file = `${prefix.toLowerCase()}.env`;
     if (taken.has(file)) setting.fail(`differs from another prefix only in case, and both would write ${file}`);
@@ -183,14 +190,25 @@ function requireDistinctFiles(env: ReturnType<Setting['asEntries']>, files: Retu
   }
 }
 
+function hasRelay(entry: Setting): boolean {
+  if (!entry.isMapping) return false;
+  const sources = entry.get('sources').isMapping ? entry.get('sources').asEntries() : [];
+  return entry.get('relay').optional !== undefined || sources.some(([, source]) => hasRelay(source));
+}
+
 function listFileSources({ name, sources, format }: FileSpec, file: Setting): readonly DeclaredSource[] {
   return sources.map((source, index) => {
     const sourceName = format.kind === 'template' ? format.sourceNames?.[index] : undefined;
     const setting = sourceName === undefined ? file : file.get('sources').get(sourceName);
+    const keyPath = ['files', name, ...(sourceName === undefined ? [] : ['sources', sourceName])];
+    if (source.kind === 'relay') {
+      const path = requireExactPath(source.rolePath, setting);
+      return { keyPath, path, source: { kind: 'secret', path }, field: undefined, isRelayed: true };
+    }
     const from = setting.isText ? setting : setting.get('from');
     if (source.kind === 'certificate') requireExactNames(source, setting);
     return {
-      keyPath: ['files', name, ...(sourceName === undefined ? [] : ['sources', sourceName])],
+      keyPath,
       path: source.kind === 'svid' ? 'svid' : requireExactPath(from.asText(), from),
       source,
       field: format.kind === 'field' ? format.field : undefined,
