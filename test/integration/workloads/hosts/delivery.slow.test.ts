@@ -166,7 +166,7 @@ test('sends only what has changed, and fails only the secret that is denied or d
   expect((await deliver({ held })).secrets).toMatchObject([denied, { version: 2 }]);
   await root.send('DELETE', 'secret/data/shop/changes/b');
   expect((await deliver({ held })).secrets).toMatchObject([denied, { error: { code: 'not-found' } }]);
-  expect(JSON.stringify(await root.read('sys/services/changes/status'))).toContain('policy does not allow');
+  expect(JSON.stringify(await root.read('sys/services/changes/status'))).toContain('has no access to this path');
 });
 
 test("checks each host's own policy and links, although another host has received the service", async () => {

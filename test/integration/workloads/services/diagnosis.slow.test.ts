@@ -194,7 +194,7 @@ describe('check', () => {
     [
       'the service was denied',
       ({ host }) => logInOnHost(host, 'web', 'shop-orders').then((service) => service.call('GET', 'flat/a')),
-      'warning denial flat/a: read was refused .*s ago: .*policy',
+      'warning denial flat/a: read was refused .*s ago: .*no access',
     ],
     [
       'the login mount has no audience',
@@ -402,7 +402,7 @@ describe('check', () => {
 });
 
 describe('status', () => {
-  const undeclared = "the service's policy does not allow this path";
+  const undeclared = 'the service has no access to this path';
 
   test('lists what each host received and was denied, and counts the live credentials', async () => {
     const { admin, team, host } = await createShop();

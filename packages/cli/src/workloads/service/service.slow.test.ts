@@ -102,7 +102,7 @@ test('status and access show what a service received, and status what it was den
   const service = await logInAsJob(root, 'shop-orders');
   for (const name of ['orders', 'new']) await service.call('GET', `secret/data/shop/${name}`);
   expect((await lockstep('service status shop-orders')).out).toMatch(
-    /holds 1 token and 0 leases.*job +acme\/shop@main.*received secret\/shop\/orders at.*read secret\/shop\/new +the service's policy/s,
+    /holds 1 token and 0 leases.*job +acme\/shop@main.*received secret\/shop\/orders at.*read secret\/shop\/new +the service has no access/s,
   );
   expect((await lockstep('access shop-orders', root)).out).toMatch(
     /1 live credential.*matched by service name.*secret\/shop\/orders/s,

@@ -69,7 +69,7 @@ function explainRefusal(
   if (code === 'not-found' && operation === 'read' && !path.startsWith('sys/')) return missingSecretReason;
   if (code !== 'denied') return undefined;
   if (!isInOwnNamespace) return "the request was sent to another namespace than the service's";
-  return subcode === 'policy' ? "the service's policy does not allow this path" : truncate(message);
+  return subcode === 'policy' ? 'the service has no access to this path' : truncate(message);
 }
 
 function truncate(text: string): string {

@@ -40,8 +40,7 @@ export class Visibility {
    * omitted.
    */
   get restriction(): string | undefined {
-    if (this.#sudoNamespace === undefined)
-      return 'Without sudo, this report omits the paths, callers and policies that you cannot read.';
+    if (this.#sudoNamespace === undefined) return 'Without sudo, this report omits what you cannot read.';
     return this.#sudoNamespace === rootNamespace
       ? undefined
       : 'This report omits the callers and policies of ancestor namespaces.';
