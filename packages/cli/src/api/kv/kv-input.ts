@@ -126,7 +126,7 @@ function warnOfLineEnd({ printError }: Terminal, name: string, file: string, val
   );
 }
 
-interface WrittenSecret {
+export interface WrittenSecret {
   readonly location: KvLocation;
   readonly fields: JsonObject;
   /** The command's options, which the suggested commands repeat. */

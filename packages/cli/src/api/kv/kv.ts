@@ -16,14 +16,15 @@ import { addImpactOptions, approveChange, type ImpactOptions } from '../../acces
 import { command, type SessionFactory, type CommandSession } from '../../program/command.ts';
 import { createConsentCheck, formatConsentCommand } from '../../workloads/consent/consents.ts';
 import { CliEmptyResultError, CliError, createLocalError } from '../../program/failure.ts';
-import { confirmLoss, type YesOption } from '../losses/confirm-loss.ts';
+import type { YesOption } from '../losses/confirm-loss.ts';
 import { formatJson, printResponse, printField, printKeys, toSortedRows, formatTable } from '../../program/output.ts';
 import { collectRepeatedOption, parseVersionList, parseWholeNumber } from '../../program/option-values.ts';
 import type { GlobalOptions } from '../../connection/settings.ts';
 import { formatSuggestedCommand } from '../../program/suggested-command.ts';
 import { buildKvMetadataCommand } from './kv-metadata.ts';
 import { buildKvRollbackCommand } from './kv-rollback.ts';
-import { type CopiesOption, createCopiesOption, resolveCopiesOfPatch, resolveCopiesOfPut } from './kv-stale-copies.ts';
+import { type CopiesOption, createCopiesOption, resolveCopiesOfPatch } from './kv-stale-copies.ts';
+import { putSecret, warnOfPut } from './kv-put.ts';
 import { scanSecrets } from './kv-scan.ts';
 import {
   resolveKvV2Path,
@@ -48,7 +49,7 @@ import {
   warnOfReservedFields,
 } from './kv-input.ts';
 import { formatSecretBody, getReferences, readWithReferences } from './kv-versions.ts';
-import { warnOfRemovedFields, warnOfUnrestoredVersions } from './kv-write-warnings.ts';
+import { warnOfUnrestoredVersions } from './kv-write-warnings.ts';
 
 /** Builds the `lockstep kv` command, which reads and writes secrets in KV version 1 and 2 mounts. */
 export function buildKvCommand(connectToCluster: SessionFactory): Command {
@@ -107,18 +108,11 @@ function put(connect: SessionFactory): Command {
       const location = await resolveKvLocation(session, path, options);
       if (options.cas !== undefined) requireKvV2(location);
       printExpansionNotes(session.terminal, input, location);
-      const secret = await resolveCopiesOfPut(session, location, input, options);
-      const body = location.hasVersions
-        ? { ...formatSecretBody(secret), ...formatWriteOptions(options) }
-        : secret.fields;
-      await confirmLoss(session, { operation: 'replace', path: location.path('data'), fields: body }, options);
-      const response = await session.api.call('write', location.path('data'), body);
+      const response = await putSecret(session, location, input, options);
       const done = location.hasVersions ? '' : `Success! Data written to: ${path}`;
       printResponse(session.terminal, response, { format: session.format, field: options.field, done });
       const written = { location, fields: input.fields, options: self.optsWithGlobals<GlobalOptions>() };
-      warnOfReservedFields(session, written);
-      const version = Number(response.data?.['version']);
-      if (version > 1) await warnOfRemovedFields(session, { ...written, version });
+      await warnOfPut(session, written, response);
     });
 }
 
