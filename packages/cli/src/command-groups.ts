@@ -57,7 +57,7 @@ export const commandGroups: readonly CommandGroup[] = [
     load: async ({ terminal }) => (await import('./cluster/server/server.ts')).buildServerCommand(terminal),
   },
   {
-    summaries: { service: 'list, check and compare services; lockstep apply declares them' },
+    summaries: { service: 'import, list, check and compare services; lockstep apply declares them' },
     section: 'deliver',
     load: async ({ connect }) => (await import('./workloads/service/service.ts')).buildServiceCommand(connect),
   },

@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { docCommandEnv } from '../../docs/page-commands.ts';
+import { prepareForServices } from '../../integration/workloads/hosts/enrolled-host.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
@@ -67,7 +68,9 @@ let pythonResults: readonly Variables[];
 
 beforeAll(async () => {
   pythonResults = loadWithPython(projects.map(getFile));
-  node = await startTestNode({ hasKv: true });
+  node = await startTestNode();
+  await prepareForServices(node);
+  await node.client.write('sys/teams/team', {});
 });
 afterAll(async () => {
   await node.close();
@@ -82,14 +85,19 @@ it.each(projects)('gives a program the values that the loaders read from the fil
   const { agreed, disputedNames } = compareResults(results.filter((result) => result !== undefined));
   expect(disputedNames).toEqual(new Set(Object.keys(choices[project] ?? {})));
 
-  await importFile(project);
+  await importFile(project, ['kv', 'put'], project);
   const expected = { ...agreed, ...choices[project], ...encodedUrls[project], ...literals[project] };
   const secret = await node.client.read(`secret/data/${project}`, 'data.data');
   expect(secret).toEqual(expected);
 
   // `run` replaces each dot in a name, because shells drop such variables.
   const variables = Object.entries(expected).map(([name, value]) => [name.replaceAll('.', '_'), value]);
-  expect(await readProgramEnvironment(project)).toMatchObject(Object.fromEntries(variables));
+  const environment = await readProgramEnvironment(project, ['--env', `secret/${project}`], project);
+  expect(environment).toMatchObject(Object.fromEntries(variables));
+
+  await importFile(project, ['service', 'import'], `team/dev/${project}`);
+  const selection = ['--env', 'dev', '--service', project];
+  expect(await readProgramEnvironment(project, selection, `team/dev/${project}`)).toEqual(environment);
 });
 
 /** Separates the variables that have the same value in all results from the others. */
@@ -100,26 +108,26 @@ function compareResults(results: readonly Variables[]): { agreed: Variables; dis
 }
 
 /** Stores the project's file. If a refusal is expected, repeats the command with the option that the error names. */
-async function importFile(project: string): Promise<void> {
-  const args = [`secret/${project}`, `@${getFile(project)}`];
-  let result = await lockstep('kv', 'put', ...args);
+async function importFile(project: string, command: readonly string[], name: string): Promise<void> {
+  const args = [`secret/${name}`, `@${getFile(project)}`];
+  let result = await lockstep(...command, ...args);
   if (literals[project] !== undefined) {
     const option = `--literal=${Object.keys(literals[project]).join(',')}`;
     expect(result).toMatchObject({ status: 1, stderr: expect.stringContaining(option) });
-    expect(await node.client.status('GET', `secret/data/${project}`)).toBe(404);
-    result = await lockstep('kv', 'put', option, ...args);
+    expect(await node.client.status('GET', `secret/data/${name}`)).toBe(404);
+    result = await lockstep(...command, option, ...args);
   }
   expect(result.status, result.stderr).toBe(0);
 }
 
 /** Runs a program with the project's secret. If a refusal is expected, first gives the consent that the error names. */
-async function readProgramEnvironment(project: string): Promise<Variables> {
-  const args = ['run', '--env', `secret/${project}`, '--', 'env', '-0'];
+async function readProgramEnvironment(project: string, selection: readonly string[], name: string): Promise<Variables> {
+  const args = ['run', ...selection, '--', 'env', '-0'];
   if (reservedNames[project] !== undefined) {
     const refusal = await lockstep(...args);
     expect(refusal.stdout).toBe('');
     const consent = /lockstep (consent add .+)/.exec(refusal.stderr)?.[1]?.split(' ') ?? [];
-    expect(consent, refusal.stderr).toEqual(['consent', 'add', `secret/${project}`, ...reservedNames[project]]);
+    expect(consent, refusal.stderr).toEqual(['consent', 'add', `secret/${name}`, ...reservedNames[project]]);
     expect(await lockstep(...consent)).toMatchObject({ status: 0 });
   }
   const { status, stdout, stderr } = await lockstep(...args);

@@ -80,15 +80,20 @@ export function logInAsJob(session: TestClient, service: string, claims: object 
   return logInWithJwt(session, `service-${service}`, claims);
 }
 
-/** Logs in to any role of `auth/jwt`, with a token of the jobs' issuer. */
-export async function logInWithJwt(session: TestClient, role: string, claims: object): Promise<TestClient> {
+/** Returns a token of the jobs' issuer. */
+export function signJobToken(claims: object): string {
   const now = Math.floor(Date.now() / 1000);
   const payload = { sub: 'job', aud: 'lockstep', iat: now, exp: now + 400_000, ...claims };
   const signed = [{ alg: 'ES256' }, payload]
     .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
     .join('.');
   const signature = sign('sha256', Buffer.from(signed), { key: issuer.privateKey, dsaEncoding: 'ieee-p1363' });
-  const login = { role, jwt: `${signed}.${signature.toString('base64url')}` };
+  return `${signed}.${signature.toString('base64url')}`;
+}
+
+/** Logs in to any role of `auth/jwt`, with a token of the jobs' issuer. */
+export async function logInWithJwt(session: TestClient, role: string, claims: object): Promise<TestClient> {
+  const login = { role, jwt: signJobToken(claims) };
   return session.with({ token: await session.with({ token: '' }).write('auth/jwt/login', login, 'auth.client_token') });
 }
 

@@ -188,8 +188,9 @@ The key is binary. For a password manager, run: base64 ${newest.file}`;
 function describeNextSteps(nodeCount: number): string {
   if (nodeCount === 1)
     return `For a new application, run in another terminal:
-  lockstep kv put secret/app @.env
-  lockstep run --env secret/app -- npm start
+  lockstep team create shop                # with your team's name
+  lockstep service import secret/shop/dev/orders @.env
+  lockstep run -- npm start
   lockstep snapshot save ~/first.snapshot  # a backup to keep elsewhere`;
   const advice = nodeCount === 2 ? ' Add a third, because two nodes do not protect against a failure.' : '';
   return `This is one of ${nodeCount} nodes, which have the same secrets and seal key.${advice}

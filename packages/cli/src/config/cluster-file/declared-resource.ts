@@ -28,6 +28,8 @@ export interface DeclaredResource {
     | 'access';
   /** The definition of this resource, which is a service. */
   readonly service?: ParsedService;
+  /** Set for a service that needs the record of a team. */
+  readonly team?: ServiceTeam | undefined;
   /** The `prune` setting of this resource, which is a namespace. */
   readonly prunes?: boolean | undefined;
   /** Fields whose values are generated or come from a file or environment variable. Their values are never printed. */
@@ -46,6 +48,18 @@ export interface DeclaredResource {
   readonly place: string;
   /** Source locations of the fields that are written in the resource's own map. */
   readonly fieldPlaces?: ReadonlyMap<string, string>;
+}
+
+/** The team and the environment that a service's name states. */
+export interface ServiceTeam {
+  readonly name: string;
+  readonly environment: string;
+  /** True if the file has `$ENV` in the service's name. */
+  readonly isTemplate: boolean;
+  /** The keys that the file omits, and that have the environment's defaults. */
+  readonly defaulted: readonly string[];
+  /** The names under `environments`. */
+  readonly overridden: readonly string[];
 }
 
 /** Returns the resource with the current values of its generated fields, and of those in `ignore_changes`. */

@@ -8,7 +8,7 @@ import { requireConfirmation } from '../../program/confirm.ts';
 import { listPlanLosses } from '../../api/losses/plan-losses.ts';
 import type { DeclaredResource } from './declared-resource.ts';
 import { exportClusterFile } from './export.ts';
-import { type ClusterFileOptions, createFileOption, createRecursiveOption, listClusterFiles } from './file-options.ts';
+import { createFileOption, createRecursiveOption } from './file-options.ts';
 import { findCallerLockoutInPlan } from './lockout/find-lockout.ts';
 import {
   applyPlanStep,
@@ -23,20 +23,22 @@ import {
 import type { PlanStep } from './plan-step.ts';
 import { printPlan } from './print-plan.ts';
 import type { KeptResource } from './prune/plan-pruning.ts';
-import { readClusterFileForApply, readClusterFileForPlan } from './read-file.ts';
+import { type DeclarationOptions, readDeclarations } from './read-declarations.ts';
 import { type ReviewedPlan, reviewPlan } from './review-plan.ts';
 import { buildClusterFileSchema } from './schema.ts';
+import { isDeclaredService } from './services/declared-service.ts';
 import { warnAboutMissingSecrets } from './services/missing-secrets.ts';
+import { printUnfinishedRollouts } from './services/print-rollouts.ts';
 import { confirmServices, isServiceStep, reviewServices } from './services/review-services.ts';
 import type { UncomparedFields } from './write-only.ts';
 import { remoteErrorExitCode, CliError, createLocalError, runCheck } from '../../program/failure.ts';
 import { requireCurrentNamespace } from '../../api/namespace/namespaces.ts';
 import { collectRepeatedOption } from '../../program/option-values.ts';
+import { definitionFileName } from '../../program/project-file.ts';
 import { formatJson, formatPrintable } from '../../program/output.ts';
 
-interface FileOptions extends ClusterFileOptions {
+interface FileOptions extends DeclarationOptions {
   readonly verbose?: boolean;
-  readonly prune?: boolean;
   readonly acceptLoss?: readonly string[];
   readonly rewrite?: readonly string[];
   readonly keepValues?: boolean;
@@ -91,6 +93,10 @@ export function buildClusterFileCommands(createSession: SessionFactory): readonl
         await recordUnchangedResources(session.api, plan);
         await warnAboutMissingSecrets(session, applied);
         await verifyChanges(session, applied);
+        await printUnfinishedRollouts(
+          session,
+          plan.declared.filter(isDeclaredService).filter(({ team }) => team !== undefined),
+        );
         requireNoKeptGrants(kept);
         if (options.keepValues !== true) requireDecidedValues(plan);
       }),
@@ -119,16 +125,19 @@ export function buildClusterFileCommands(createSession: SessionFactory): readonl
   ];
 }
 
-function adaptSession(session: CommandSession): CommandSession {
+/** Returns a session whose client sends paths as they are, and waits for rate limits. */
+export function adaptSession(session: CommandSession): CommandSession {
   return { ...session, api: createApiClient({ ...session.settings, rateLimitRetriesMax, hasExactPaths: true }) };
 }
 
 function createFileCommand(name: string, summary: string): Command {
   return command(name, summary, [
+    shell`lockstep ${name} --env staging`,
     shell`lockstep ${name} -f cluster.yaml`,
     shell`lockstep ${name} -f cluster.yaml -f teams/ --prune`,
   ])
-    .addOption(createFileOption().makeOptionMandatory())
+    .addOption(createFileOption(`the nearest ${definitionFileName} in the Git repository`))
+    .option('--env <name>', "the team's environment, which replaces $ENV in services")
     .addOption(createRecursiveOption())
     .option(
       '--verbose',
@@ -158,13 +167,13 @@ function createFileCommand(name: string, summary: string): Command {
 /** Builds and prints the plan for the files. */
 async function showPlan(
   session: CommandSession,
-  { verbose = false, prune, acceptLoss: acceptedLosses = [], rewrite = [], keepValues = false, ...files }: FileOptions,
+  options: FileOptions,
   purpose: 'plan' | 'drift' | 'apply',
-): Promise<ReviewedPlan> {
+): Promise<ReviewedPlan & { readonly declared: readonly DeclaredResource[] }> {
   const { api, terminal } = session;
+  const { verbose = false, prune, acceptLoss: acceptedLosses = [], rewrite = [], keepValues = false } = options;
   if (acceptedLosses.length > 0 && prune !== true) throw createLocalError('--accept-loss requires --prune');
-  const read = purpose === 'apply' ? readClusterFileForApply : readClusterFileForPlan;
-  const resources = read(listClusterFiles(files), terminal.environment);
+  const resources = readDeclarations(terminal, options, purpose);
   const declared = markRewritten(resources, rewrite).map((resource) => ({ ...resource, keepsValues: keepValues }));
   await requireCurrentNamespace(api);
   const built = await buildPlan(api, declared, prune === true ? { acceptedLosses } : undefined);
@@ -172,7 +181,7 @@ async function showPlan(
   const plan = purpose === 'drift' ? built : await reviewServices(session, built, purpose);
   const reviewed = await reviewPlan(session, plan, purpose !== 'drift');
   printPlan(session, reviewed, verbose);
-  return reviewed;
+  return { ...reviewed, declared };
 }
 
 function markRewritten(resources: readonly DeclaredResource[], paths: readonly string[]): readonly DeclaredResource[] {
@@ -193,7 +202,7 @@ function markRewritten(resources: readonly DeclaredResource[], paths: readonly s
  * Throws if the plan would lock the caller out and `--force` is not set, or if it deletes resources, denies callers
  * or re-enables entities without confirmation.
  */
-async function approvePlan(
+export async function approvePlan(
   session: CommandSession,
   { steps, impact }: ReviewedPlan,
   { yes = false, force }: ApplyOptions,

@@ -9,8 +9,8 @@ export interface ClusterFileOptions {
   readonly recursive?: boolean;
 }
 
-export function createFileOption(): Option {
-  const description = 'a cluster file in YAML, or a directory of them; can be repeated';
+export function createFileOption(fallback?: string): Option {
+  const description = `a cluster file in YAML, or a directory of them; can be repeated${fallback === undefined ? '' : ` (default: ${fallback})`}`;
   return new Option('-f, --file <path>', description).argParser(collectRepeatedOption);
 }
 

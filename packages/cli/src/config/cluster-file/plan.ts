@@ -21,9 +21,9 @@ import { type GrantContext, listMissingGrants, warnOfUngrantedCa } from './key-g
 import { listUnmountedPaths } from './missing-mounts.ts';
 import { type KeptResource, planPruning, type PruneOptions } from './prune/plan-pruning.ts';
 import { addDefaultPolicy, requireReplaceableMount } from './prune/undeclared.ts';
-import { isDeclaredService } from './services/declared-service.ts';
 import { requireUnderivedResources } from './services/derived-paths.ts';
 import { planServices, type ServiceWarning } from './services/plan-services.ts';
+import { resolveTeamServices } from './services/team-services.ts';
 import { withSourceLocation } from './source-location.ts';
 import { getNestedObject, readRouteSchema } from './writable-paths.ts';
 import {
@@ -99,7 +99,7 @@ export async function buildPlan(
     const { steps, ...found } = await planNamespace(scoped, others, isNew);
     writeOnly.push(...found.writeOnly);
     const context = { earlierSteps: steps, isNewNamespace: isNew };
-    const services = await planServices(scoped, desired.filter(isDeclaredService), context);
+    const services = await planServices(scoped, await resolveTeamServices(scoped, desired), context);
     changes.push(...steps, ...services.steps);
     warnings.push(...services.warnings);
     for (const { kind, declared: resource } of steps)

@@ -43,13 +43,18 @@ export function printPlan({ terminal, format }: CommandSession, plan: ReviewedPl
     const step = steps[index];
     if (step === undefined) continue;
     // Only the derived objects show the effect of a hidden value, or what the service copies from a changed PKI role.
-    const hasUnseenInput = row.fields.some((field) => !('wanted' in field)) || (step.outdated ?? []).length > 0;
+    const isOutdated = (step.outdated ?? []).length > 0 && step.declared?.team === undefined;
+    const hasUnseenInput = row.fields.some((field) => !('wanted' in field)) || isOutdated;
     const derived = isVerbose || hasUnseenInput ? formatDerivedObjects(step) : '';
-    terminal.print(brief.has(step) ? `+ ${row.path}\n` : formatRow(row) + derived);
+    // A new service of a team has its environment's owner, which says nothing to its author.
+    const hidesOwner =
+      !isVerbose && step.kind === 'create' && step.declared?.team?.defaulted.includes('owner') === true;
+    const fields = row.fields.filter(({ field }) => !hidesOwner || field !== 'owner');
+    terminal.print(brief.has(step) ? `+ ${row.path}\n` : formatRow({ ...row, fields }) + derived);
   }
   if (brief.size > 0)
     terminal.print(`${formatCount(brief.size, 'new service')} shown without details. --verbose shows them.\n`);
-  else if (!isVerbose && steps.some(({ derived }) => derived !== undefined))
+  else if (!isVerbose && steps.some(({ derived, declared }) => derived !== undefined && declared?.team === undefined))
     terminal.print('--verbose shows the policies and roles that services derive.\n');
   for (const warning of warnings)
     terminal.print(`? ${getFullPath(warning)}\n    ${formatPrintable(warning.message)}\n`);

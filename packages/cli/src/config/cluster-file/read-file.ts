@@ -53,6 +53,8 @@ const sectionNames = Object.keys(clusterFileSections);
 
 interface ClusterFile extends ParsedYamlFile {
   readonly references: EnvAndFileReferenceSources;
+  /** The value of `$ENV` in services. */
+  readonly teamEnvironment: string | undefined;
 }
 
 /** A key and its value in one of the files. */
@@ -84,8 +86,9 @@ export function readClusterFile(
 export function readClusterFileForApply(
   files: readonly string[],
   environment: EnvAndFileReferenceSources['environment'],
+  teamEnvironment?: string,
 ): readonly DeclaredResource[] {
-  const resources = readClusterFileForPlan(files, environment);
+  const resources = readClusterFileForPlan(files, environment, teamEnvironment);
   for (const { kind, unresolved = [] } of resources)
     for (const [, error] of unresolved) if (kind !== 'object') throw error;
   return resources;
@@ -95,6 +98,7 @@ export function readClusterFileForApply(
 export function readClusterFileForPlan(
   files: string | readonly string[],
   environment: EnvAndFileReferenceSources['environment'],
+  teamEnvironment?: string,
 ): readonly DeclaredResource[] {
   return parseClusterFiles(
     [files].flat().map((name) => ({
@@ -105,16 +109,18 @@ export function readClusterFileForPlan(
         readText: (path) => readTextFile(resolve(dirname(name), path), { decode: decodeFieldValue }),
       },
     })),
+    teamEnvironment,
   );
 }
 
 /** Like {@link readClusterFileForPlan}, for the texts of the files. */
 export function parseClusterFiles(
   files: readonly { readonly name: string; readonly text: string; readonly references: EnvAndFileReferenceSources }[],
+  teamEnvironment?: string,
 ): readonly DeclaredResource[] {
   const entries = files.flatMap(({ name, text, references }) => {
     const yaml = parseStrictYaml(name, text);
-    const sections = listEntries({ ...yaml, references }, yaml.document.contents);
+    const sections = listEntries({ ...yaml, references, teamEnvironment }, yaml.document.contents);
     if (sections === undefined) throw createLocalError(`${name} must have sections: ${sectionNames.join(', ')}`);
     return sections;
   });
@@ -170,7 +176,7 @@ function parseSections(sections: readonly Entry[], allowedKeys: readonly string[
 function parseEntry(section: ResourceSection, entry: Entry): DeclaredResource | readonly DeclaredResource[] {
   const { file, name, place, value } = entry;
   if (section === 'external_keys') return parseExternalKeyConfig(name, getValue(entry), { place, ...file });
-  if (section === 'services') return parseDeclaredService(file, entry);
+  if (section === 'services') return parseDeclaredService(file, entry, file.teamEnvironment);
   if (section === 'secrets') requireWordsAsWritten(file, value);
   const fields = isMap(value) ? value.items : [];
   return {

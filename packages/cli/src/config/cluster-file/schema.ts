@@ -26,7 +26,7 @@ const literal = { type: 'object', description: 'Fields whose values are data, ev
 
 const mapOfObjects = { type: 'object', additionalProperties: { type: 'object' } };
 
-const serviceName = { ...text, pattern: namePattern.source };
+const serviceName = { ...text, pattern: String.raw`${namePattern.source}|\$ENV|\$\{ENV\}` };
 const repository = {
   ...buildClosedSchema(['repository', 'branch', 'tag', 'environment'], text),
   required: ['repository'],
@@ -37,10 +37,9 @@ const places = {
   github: repository,
   gitlab: repository,
 };
-const service = {
+const definition = {
   type: 'object',
   additionalProperties: false,
-  required: ['owner', 'runs_on'],
   properties: {
     owner: { ...text, description: 'The identity group that owns the service' },
     runs_on: {
@@ -63,6 +62,13 @@ const service = {
     identity: { type: 'array', items: { enum: ['svid', 'token'] } },
   },
 };
+
+const environments = {
+  type: 'object',
+  additionalProperties: definition,
+  description: 'The keys that differ, by the name of an environment',
+};
+const service = { ...definition, properties: { ...definition.properties, environments } };
 
 /** The sections that do not depend on the cluster's OpenAPI document. */
 const fixedSections = {

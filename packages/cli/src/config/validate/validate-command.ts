@@ -9,6 +9,7 @@ import {
   listClusterFiles,
 } from '../cluster-file/file-options.ts';
 import { clusterFileSections, readClusterFileForPlan } from '../cluster-file/read-file.ts';
+import { defaultEnvironment } from '../cluster-file/services/expand-environment.ts';
 import { parseYamlFile, readClusterFileText } from '../cluster-file/strict-yaml.ts';
 import { CliServerMissingError, createLocalError } from '../../program/failure.ts';
 import { formatJson } from '../../program/output.ts';
@@ -57,7 +58,7 @@ async function validateClusterFiles(options: ValidateOptions, { environment }: T
   // The checks read each file several times, so they would miss the `cluster` section of a pipe.
   const pipe = files.find((path) => !statSync(path).isFile());
   if (pipe !== undefined) throw createLocalError(`${pipe} is not a regular file`, 'Save its content to a file first.');
-  const declared = readClusterFileForPlan(files, environment);
+  const declared = readClusterFileForPlan(files, environment, defaultEnvironment);
   const resources = await import('./validate-resources.ts').catch((error: unknown) => {
     if (error instanceof CliServerMissingError && options.node === undefined) return undefined;
     throw error;

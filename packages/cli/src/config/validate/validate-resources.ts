@@ -25,11 +25,15 @@ export async function validateResources(declared: readonly DeclaredResource[]): 
   for (const resources of Map.groupBy(declared, ({ namespace = '' }) => namespace).values()) {
     const validator = new WriteValidator();
     for (const resource of resources) {
-      const { place, fieldPlaces, unresolved } = resource;
+      const { place, fieldPlaces, unresolved, team } = resource;
       const path = getFullPath(resource);
       const found = declaresPluginMount(resource, plugins) ? undefined : await validateResource(validator, resource);
       if (found === undefined)
         unchecked.push(`${place}: ${path}: the files do not declare its mount, or it needs a node`);
+      if (team?.isTemplate === false)
+        unchecked.push(
+          `${place}: ${path}: without ${team.defaulted.join(' and ')}, it needs the team "${team.name}" with the environment "${team.environment}"`,
+        );
       for (const { field = '', message } of found ?? [])
         problems.push(`${fieldPlaces?.get(field) ?? place}: ${path}: ${message}`);
       for (const { message } of unresolved?.values() ?? []) unchecked.push(message);

@@ -16,7 +16,7 @@ import { batchArgumentErrorCode } from '@lockstep/platform/spawn-program';
 import type { Command } from 'commander';
 import { command } from '../../program/command.ts';
 import { CliError, createLocalError } from '../../program/failure.ts';
-import { findMappingFile, mappingFileName } from './mapping-file.ts';
+import { definitionFileName, findProjectFile, mappingFileName } from '../../program/project-file.ts';
 import { collectRepeatedOption } from '../../program/option-values.ts';
 import { replaceControlCharacters } from '../../program/output.ts';
 import { createVariableOptions, explainConsent } from '../consent/run-consent.ts';
@@ -29,6 +29,7 @@ import {
   tokenVariables,
 } from './run-connection.ts';
 import { agentConfigDefault, type LoginFlags } from './run-login.ts';
+import { selectService, withComparison } from './select-service.ts';
 import type { ClientSettings } from '../../connection/settings.ts';
 import type { Terminal } from '../../program/terminal.ts';
 import { readTextFile } from '../../program/text-input.ts';
@@ -55,6 +56,8 @@ const headerVariables = ['LOCKSTEP_HEADERS', 'VAULT_HEADERS', 'BAO_HEADERS'];
 /** Builds the `lockstep run` command, which runs a program with secrets in its environment. */
 export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   return command('run', 'run a command with secrets in its environment', [
+    'lockstep run -- npm start',
+    'lockstep run --env staging -- npm start',
     'lockstep run --service shop-orders -- npm start',
     'lockstep run --env secret/shared --env secret/shop/staging -- npm start',
     'lockstep run --env APP=secret/app/db --env DB=database/creds/orders -- npm start',
@@ -74,13 +77,15 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     .option('--agent-config <file>', `with --service: the file of this host's agent (default: ${agentConfigDefault})`)
     .option(
       '--env <mapping>',
-      'PREFIX=PATH sets PREFIX_FIELD for each field, PATH uses the names of the fields, and NAME=PATH#FIELD or NAME=PATH#TEMPLATE sets one variable; ' +
+      `a plain word selects the environment of the service in ${definitionFileName} (default: dev); ` +
+        'PREFIX=PATH sets PREFIX_FIELD for each field, PATH uses the names of the fields, and NAME=PATH#FIELD or NAME=PATH#TEMPLATE sets one variable; ' +
         'repeatable, and a later secret overrides an earlier one',
       collectRepeatedOption,
     )
     .option(
       '-f, --file <file>',
-      `a file with one mapping per line; repeatable (default without --env and --service: the nearest ${mappingFileName} in the Git repository)`,
+      `a ${definitionFileName}, or a file with one mapping per line; repeatable ` +
+        `(default without --env and --service: the nearest ${mappingFileName} in the Git repository, or else the nearest ${definitionFileName})`,
       collectRepeatedOption,
     )
     .option(
@@ -123,7 +128,8 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     });
 }
 
-async function runCommand(args: readonly string[], flags: RunFlags, terminal: Terminal): Promise<CommandResult> {
+async function runCommand(args: readonly string[], given: RunFlags, terminal: Terminal): Promise<CommandResult> {
+  const { flags, fileService } = await selectService(given, terminal.homeDirectory);
   if (flags.wrapTtl !== undefined) throw createLocalError('run cannot use wrapped responses; remove --wrap-ttl');
   const access = await selectAccess(flags, terminal);
   const { selected, settings } = access;
@@ -157,7 +163,11 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
   try {
     return await runWithSecrets({
       command: args,
-      mappings: await selectMappings(flags, terminal, { hasAgent: selected.kind === 'agent', keepsToken, log }),
+      mappings: withComparison(
+        await selectMappings(flags, terminal, { hasAgent: selected.kind === 'agent', keepsToken, log }),
+        fileService,
+        log,
+      ),
       restart: parseRestart(flags),
       stopTimeoutMs: parseMs('--stop-timeout', flags.stopTimeout ?? '10s'),
       connection: {
@@ -217,7 +227,7 @@ async function selectMappings(
 function readMappings(flags: RunFlags, home: string, log: (message: string) => void): readonly Mapping[] {
   const { service, env = [], file = [], relay = [] } = flags;
   const usesDefault = service === undefined && env.length + file.length === 0;
-  const found = usesDefault ? findMappingFile(process.cwd(), home) : undefined;
+  const found = usesDefault ? findProjectFile(mappingFileName, process.cwd(), home) : undefined;
   if (found !== undefined) log(`using ${found}`);
   const files = (found === undefined ? file : [found]).map((name) => ({ name, text: readTextFile(name) }));
   const mappings = parseMappings(files, env, relay.map(parseRelayOption));
@@ -225,7 +235,7 @@ function readMappings(flags: RunFlags, home: string, log: (message: string) => v
   if (mappings.length > 0 || service !== undefined || needsOnlyToken) return mappings;
   throw createLocalError(
     'no secrets are mapped',
-    `Add --service NAME or --env PREFIX=PATH, or put such lines in ${mappingFileName}.`,
+    `Add --service NAME or --env PREFIX=PATH, or create ${definitionFileName} with lockstep service import.`,
   );
 }
 

@@ -6,6 +6,9 @@ import type { Command } from 'commander';
 import { addImpactOptions, approveChange, type ImpactOptions } from '../../access/reports/approve-change.ts';
 import { decodeReport } from '../../access/reports/read-report.ts';
 import { printReport } from '../../access/reports/report-command.ts';
+import { createLiteralOption } from '../../api/kv/kv-input.ts';
+import { forceHelp } from '../../api/kv/kv-path.ts';
+import { createCopiesOption } from '../../api/kv/kv-stale-copies.ts';
 import type { ApiClient } from '../../connection/api.ts';
 import type { NodeResponse } from '../../connection/node-response.ts';
 import { command, type SessionFactory } from '../../program/command.ts';
@@ -19,16 +22,19 @@ import { compareServices, formatComparison, type ServiceReference } from './comp
 import { formatRollout } from './format-rollout.ts';
 import { formatCheck, formatService, formatServiceList, formatStatus } from './format-services.ts';
 import { checkService, getServicePath, listServices, readService } from './requests.ts';
+import type { ImportOptions } from './import/import-service.ts';
 import type { SuggestOptions } from './suggest.ts';
 import { createWaitOption, Wait, type WaitOptions } from '../../program/wait.ts';
 
 /** Builds the `lockstep service` command. `lockstep apply` declares the services. */
 export function buildServiceCommand(connect: SessionFactory): Command {
-  return command('service', 'list, check and compare services; lockstep apply declares them', [
+  return command('service', 'import, list, check and compare services; lockstep apply declares them', [
+    'lockstep service import secret/shop/dev/orders @.env',
     'lockstep service list',
     'lockstep service check shop-orders',
     'lockstep service compare staging production',
   ])
+    .addCommand(importFile(connect))
     .addCommand(list(connect))
     .addCommand(read(connect))
     .addCommand(check(connect))
@@ -40,6 +46,28 @@ export function buildServiceCommand(connect: SessionFactory): Command {
     .addCommand(compare(connect))
     .addCommand(suggest(connect))
     .addCommand(remove(connect));
+}
+
+function importFile(connect: SessionFactory): Command {
+  return command(
+    'import',
+    "store an application's .env file, add its service to lockstep.yaml, and apply that service",
+    [
+      'lockstep service import secret/shop/dev/orders @.env',
+      'lockstep service import secret/shop/staging/orders @.env.staging',
+    ],
+  )
+    .setProperties({ fixedFormat: 'table' })
+    .argument('<path>', 'secret/TEAM/ENVIRONMENT/NAME, which belongs to the service TEAM-ENVIRONMENT-NAME')
+    .argument('<key=value...>', 'the secret, as for kv put; usually @.env')
+    .option('--force', forceHelp)
+    .addOption(createLiteralOption())
+    .addOption(createCopiesOption())
+    .option('-y, --yes', 'do not ask before changing an existing service')
+    .action(async (path: string, args: readonly string[], _options: object, self: Command) => {
+      const { importService } = await import('./import/import-service.ts');
+      await importService(connect(self), path, args, self.optsWithGlobals<ImportOptions>());
+    });
 }
 
 function list(connect: SessionFactory): Command {

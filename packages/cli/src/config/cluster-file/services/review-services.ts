@@ -130,10 +130,16 @@ function dryRun(
       // The refusal of a definition names its key, and that of the request does not.
       const isDenied = error.status === 403 && error.field === undefined;
       if (isDenied && purpose === 'plan') return undefined;
-      const message = isDenied ? `the token needs create and update on ${declared.path}` : summarizeFailure(error);
+      const message = isDenied ? explainDenial(declared) : summarizeFailure(error);
       return { kind: 'refused', key: error.field, message };
     }
   });
+}
+
+/** Temporary access does not help, because it cannot change a service. */
+function explainDenial({ path, team }: DeclaredService): string {
+  if (team === undefined) return `the token needs create and update on ${path}`;
+  return `you may not apply services to ${team.environment}; ask a lead of the team "${team.name}"`;
 }
 
 /**

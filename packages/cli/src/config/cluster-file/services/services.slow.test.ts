@@ -271,6 +271,7 @@ test('the schema describes services, also in a child namespace', async () => {
     'files',
     'peers',
     'identity',
+    'environments',
   ]);
   expect(definitions.namespace.properties.services).toEqual(properties.services);
 });

@@ -1,21 +1,22 @@
-// Finds the default mapping file of `lockstep run`. The file chooses which secrets a command receives, so a file that
-// another user has put in a shared folder must not count.
+// Finds the files that a repository keeps for `run`, `plan` and `apply`. They choose which secrets a command receives,
+// so a file that another user has put in a shared folder must not count.
 import { existsSync, lstatSync, statSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { shell } from '@lockstep/contract/command-line';
-import { createLocalError } from '../../program/failure.ts';
+import { createLocalError } from './failure.ts';
 
 export const mappingFileName = '.lockstep-env';
+export const definitionFileName = 'lockstep.yaml';
 
 /**
- * Returns the nearest mapping file from `folder` up to the root of its Git repository, as a path relative to `folder`.
+ * Returns the nearest `fileName` from `folder` up to the root of its Git repository, as a path relative to `folder`.
  * Outside a repository, only `folder` itself is searched.
  *
  * @throws {CliError} If the user does not own that file.
  */
-export function findMappingFile(folder: string, home: string): string | undefined {
+export function findProjectFile(fileName: string, folder: string, home: string): string | undefined {
   const file = listSearchedFolders(folder)
-    .map((candidate) => join(candidate, mappingFileName))
+    .map((candidate) => join(candidate, fileName))
     .find((candidate) => existsSync(candidate));
   if (file === undefined) return undefined;
   const name = relative(folder, file);
