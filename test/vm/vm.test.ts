@@ -257,7 +257,7 @@ test('after a reboot, the node unseals itself, and the service starts once with 
 test('add-service starts a program as its own user on an enrolled host, and a changed secret restarts it', async () => {
   await guest.run(`systemctl stop orders lockstep-agent; rm /etc/lockstep/agent.yaml
     export LOCKSTEP_ADDR=${address} LOCKSTEP_CACERT=${caFile} LOCKSTEP_TOKEN=$(cat admin-token)
-    lockstep config add-team shop --hosts=web --folder lockstep-cluster
+    lockstep config new --no-cluster --team=shop --hosts=web --folder lockstep-cluster
     lockstep apply -f lockstep-cluster
     lockstep host invite --group web web-1 > invitation`);
   await guest.run('lockstep agent enroll < invitation; systemctl start lockstep-agent');

@@ -95,7 +95,6 @@ test('a member whose name is a mail address joins a team, lists its folder, and 
   expect(await ann('kv list -r secret')).toMatchObject({ code: 2 });
 
   expect(await admin(`contain --dry-run ${name}`)).toMatchObject({ out: expect.stringContaining(name) });
-  expect(await admin(`config remove-user --folder=${folder} ${name}`)).toMatchObject({ code: 0 });
   expect(await admin(`user remove ${name}`)).toMatchObject({ code: 0 });
   expect(await ann('token lookup')).toMatchObject({ code: 2 });
 });

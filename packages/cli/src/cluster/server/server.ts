@@ -7,7 +7,7 @@ import { applyClusterFileOnFirstStart } from './first-start.ts';
 import { readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
 import { buildValidateCommand } from '../../config/validate/validate-command.ts';
 import { formatJson } from '../../program/output.ts';
-import { buildStartingFileCommands } from '../../config/starting-files/commands.ts';
+import { buildConfigNewCommand } from '../../config/starting-files/commands.ts';
 import type { Terminal } from '../../program/terminal.ts';
 import type { ConfigSource } from '@lockstep/server/node/config/config';
 
@@ -74,11 +74,10 @@ export function buildConfigCommand(terminal: Terminal): Command {
     });
   const config = command(
     'config',
-    "write a cluster's starting files, add a team, or check the files",
+    "write a cluster's starting files, or check them",
     [],
   ).setProperties({ usesContext: false });
-  for (const cmd of buildStartingFileCommands(terminal)) config.addCommand(cmd);
-  return config.addCommand(buildValidateCommand(terminal)).addCommand(schema);
+  return config.addCommand(buildConfigNewCommand(terminal)).addCommand(buildValidateCommand(terminal)).addCommand(schema);
 }
 
 /** Returns the selected node's configuration from the cluster file. */

@@ -1,4 +1,4 @@
-// Validates the options of the commands that write starting files. On a terminal, it asks for the missing ones.
+// Validates the options of `lockstep config new`. On a terminal, it asks for the missing ones.
 import { isIPv4 } from 'node:net';
 import type { JsonObject } from '@lockstep/client/client';
 import { namePattern, nameRule } from '@lockstep/service/names';

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
@@ -61,25 +61,20 @@ test.each([
   ['new --nodes=a.east,a.west', 'differ before the first dot'],
   [`${create} --seal=type=transit,token=a`, 'must not have token'],
   [`${create} --hosts=web`, 'need --team'],
-  ['add-team shop --hosts=web', 'team-shop.yaml already exists'],
-  ['add-team admin --hosts=web --members=lee', 'sys/policies/acl/admin is already declared'],
-  ['add-team default --hosts=web', 'not be root or default'],
-  ['add-team shop-eu --hosts=web', 'letters and digits'],
-  ['add-team billing', 'needs a place'],
-  ['add-team billing --hosts=*', '--hosts "*" must be'],
-  ['add-team billing --github=acme/billing', 'REPOSITORY@BRANCH'],
-  ['add-user ../lee', 'must be'],
-  ['add-user host-web-1', 'not with host-'],
-  ['add-user ann', 'user-ann.yaml already exists'],
+  ['new --no-cluster --team=shop --hosts=web', 'team-shop.yaml already exists'],
+  ['new --no-cluster --team=admin --hosts=web --members=lee', 'sys/policies/acl/admin is already declared'],
+  ['new --no-cluster --team=default --hosts=web', 'not be root or default'],
+  ['new --no-cluster --team=shop-eu --hosts=web', 'letters and digits'],
+  ['new --no-cluster --team=billing', 'needs a place'],
+  ['new --no-cluster --team=billing --hosts=*', '--hosts "*" must be'],
+  ['new --no-cluster --team=billing --github=acme/billing', 'REPOSITORY@BRANCH'],
+  ['new --no-cluster --team=billing --hosts=web --members=../lee', 'must be'],
+  ['new --no-cluster --team=billing --hosts=web --members=host-web-1', 'not with host-'],
 ])('refuses "%s", and changes no file', async (line, message) => {
   await configure(createWithTeam);
   const before = readAll();
   expect(await configure(line)).toMatchObject({ code: 1, err: expect.stringContaining(message) });
   expect(readAll()).toEqual(before);
-});
-
-test("refuses to add a team outside the cluster's folder", async () => {
-  expect((await configure('add-team shop --hosts=web')).err).toContain('first run lockstep config new');
 });
 
 test('a clone without the secrets can add a team and change a user, but cannot create that user again', async () => {
@@ -90,7 +85,7 @@ test('a clone without the secrets can add a team and change a user, but cannot c
   const { secret } = await node.data('POST', 'sys/users/ann/invite', {});
   await node.data('POST', 'sys/users/ann/accept', { secret, password });
   rmSync(join(folder, 'secrets'), { recursive: true });
-  await configure('add-team billing --members=ann,lee --kubernetes=billing --gitlab=acme/billing@1.10 --hosts=007');
+  await configure('new --no-cluster --team=billing --members=ann,lee --kubernetes=billing --gitlab=acme/billing@1.10 --hosts=007');
   writeFileSync(join(folder, 'cluster.yaml'), read('cluster.yaml').replace('1h', '2h'));
   expect(await run('apply --prune')).toMatchObject({ code: 0 });
   expect(await run('drift --prune')).toMatchObject({ code: 0 });
@@ -118,38 +113,15 @@ test('adds to the export of a running cluster only what it lacks', async () => {
   expect(await run('drift --prune')).toMatchObject({ code: 0 });
 });
 
-test.each([
-  [' [ann, mia, lee]', ' [ann, lee]'],
-  [' [ann, "mia"] # leads', ' [ann] # leads'],
-  [' [mia]', ' []'],
-  ['\n      - mia # lead\n      - miami', '\n      - miami'],
-  ['\n    - mia', '\n      []'],
-])('remove-user changes the members %j, and no other text', async (before, after) => {
-  const format = (members: string): string => `identity:\n  groups/a:\n    policies:  [mia]\n    members:${members}\n`;
-  await configure(createWithTeam);
-  const original = readAll();
-  await configure('add-user mia');
-  writeFileSync(join(folder, 'a.yaml'), format(before));
-  expect(await configure('remove-user mia')).toMatchObject({ code: 0 });
-  expect(readAll()).toEqual({ ...original, 'a.yaml': format(after) });
-});
-
-test('remove-user changes nothing for an unknown user, or one whose file declares more', async () => {
-  await configure(createWithTeam);
-  writeFileSync(join(folder, 'user-ann.yaml'), '  groups/a: {}\n', { flag: 'a' });
-  const original = readAll();
-  for (const name of ['ann', 'lee']) expect((await configure(`remove-user ${name}`)).err).toContain('declare only');
-  expect(readAll()).toEqual(original);
-});
-
-test.each([
-  'identity: { groups/a: { members: [&lead ann, lee] }, groups/leads: { members: [*lead] } }',
-  'namespaces: { eu: { identity: { groups/a: { members: [../ann] } } } }',
-])('remove-user changes nothing if it cannot remove a membership of %s', async (text) => {
-  await configure(createWithTeam);
-  writeFileSync(join(folder, 'a.yaml'), text);
-  const original = readAll();
-  const { err } = await configure('remove-user ann');
-  expect(readAll()).toEqual(original);
-  expect(err).toMatch(/a\.yaml.* lists ann/);
+test('applies the files of a team that an earlier release wrote', async () => {
+  const { node, run } = await startNode();
+  await configure('new --no-cluster');
+  cpSync(join(import.meta.dirname, 'testdata'), folder, { recursive: true });
+  expect(await run('apply')).toMatchObject({ code: 0 });
+  expect(await run('drift')).toMatchObject({ code: 0 });
+  const password = 'chosen-by-ann';
+  const { secret } = await node.data('POST', 'sys/users/ann/invite', {});
+  await node.data('POST', 'sys/users/ann/accept', { secret, password });
+  const { body } = await node.call('POST', 'auth/userpass/login/ann', { body: { password } });
+  expect(body).toMatchObject({ auth: { identity_policies: ['shop'] } });
 });

@@ -1,4 +1,4 @@
-// The text of the files that `lockstep config new`, `add-team` and `add-user` write.
+// The text of the files that `lockstep config new` writes.
 import { hash, randomBytes } from 'node:crypto';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { shell } from '@lockstep/contract/command-line';

@@ -1,0 +1,3 @@
+# To let ann choose a password, run: lockstep user invite ann
+identity:
+  entities/ann: { aliases: { auth/userpass: ann } }
