@@ -2607,6 +2607,8 @@ export interface AccessReportPathRequest {
   readonly offset?: number | undefined;
   /** The maximum number of items in each list. Defaults to 100. */
   readonly limit?: number | undefined;
+  /** "current" or "replaced". Also lists the fields in a KV secret's top folder that contain those values of it. */
+  readonly copies?: string | undefined;
 }
 
 export interface AccessReportPathResponse {

@@ -412,7 +412,7 @@ export const messageSchemas: { readonly [name: string]: MessageSchema } = {
   SshListRolesResponse: { keys: [1, 'string', 'repeated'] },
   SshDeleteRoleRequest: { mount: [1, 'string'], role: [2, 'string'] },
   SshDeleteRoleResponse: { warnings: [1, 'string', 'repeated'] },
-  AccessReportPathRequest: { path: [1, 'string'], since: [2, 'string'], offset: [3, 'uint32'], limit: [4, 'uint32'] },
+  AccessReportPathRequest: { path: [1, 'string'], since: [2, 'string'], offset: [3, 'uint32'], limit: [4, 'uint32'], copies: [5, 'string'] },
   AccessReportPathResponse: { report_json: [1, 'bytes'] },
   AccessReportPrincipalRequest: { name: [1, 'string'], kind: [2, 'string'], since: [3, 'string'], offset: [4, 'uint32'], limit: [5, 'uint32'] },
   AccessReportPrincipalResponse: { report_json: [1, 'bytes'] },

@@ -1,18 +1,21 @@
 // Finds the plain fields of a KV secret that a write would leave with the old value of another field, such as a URL
 // with the old password. The server, the CLI and the console share this module. It takes linear time.
 import { createTextFinder } from './base/find-texts.ts';
+import {
+  embeddedValueLengthMax,
+  type Extension,
+  findExtension,
+  isWithinNewValue,
+  listPasswords,
+  listValueSpans,
+  type Span,
+} from './contained-values.ts';
 import { LockstepError } from './errors.ts';
 import { expandReferences, formatFieldNames, type ReferringSecret } from './field-references.ts';
 import { formatTemplate, markUrlText, type Reference } from './reference-template.ts';
 
 /** A shorter value appears in other fields by chance, so it counts only in the place of a password. */
 const longValueLengthMin = 16;
-/** A longer value counts only as a whole field. This keeps the index small when a key or a certificate changes. */
-const embeddedValueLengthMax = 1024;
-/** Maximum length of a password within a URL or a connection string, as it is written there. */
-const passwordLengthMax = 256;
-/** Maximum number of `@` at which the password of a URL may end. One that is not encoded can contain some. */
-const passwordEndsMax = 4;
 
 type Fields = { readonly [name: string]: unknown };
 
@@ -22,13 +25,6 @@ export interface StaleCopy {
   readonly sources: readonly string[];
   /** The reference that would make it follow them. Undefined if a source is ambiguous, or no reference can name it. */
   readonly template: string | undefined;
-}
-
-/** A part of a field's text, and the value for which it stands. */
-interface Span {
-  readonly start: number;
-  readonly end: number;
-  readonly value: string;
 }
 
 /** @param after - The secret after the write, with its references expanded. */
@@ -47,14 +43,10 @@ export function findStaleCopies(before: Fields, after: ReferringSecret<unknown>)
     ),
   );
   return unchanged.flatMap(({ field, text }) => {
-    const spans = [
-      ...(text.length >= longValueLengthMin ? [{ start: 0, end: text.length, value: text }] : []),
-      ...listPasswords(text),
-      ...findLongValues(text).map(({ start, text: value }) => ({ start, end: start + value.length, value })),
-    ];
+    const spans = listValueSpans(text, longValueLengthMin, findLongValues);
     const copies = spans.flatMap((span) => {
       const source = sourcesByValue.get(span.value);
-      return source === undefined || isWithinNewValue(text, span, source) ? [] : { ...span, ...source };
+      return source === undefined || isWithinNewValue(text, span, source.extension) ? [] : { ...span, ...source };
     });
     return copies.length === 0 ? [] : describeCopy(field, text, copies);
   });
@@ -93,18 +85,7 @@ interface Source {
   readonly name: string;
   /** True if fields with the same old value end with different ones. */
   readonly isAmbiguous: boolean;
-  /** The text before and after the old value, if the new value contains it. */
-  readonly extension: { readonly prefix: string; readonly suffix: string } | undefined;
-}
-
-/** Reports whether a field has the new value already, as `https://example.com/v2/login` may have. */
-function isWithinNewValue(text: string, { start, end }: Span, { extension }: Source): boolean {
-  return extension !== undefined && text.endsWith(extension.prefix, start) && text.startsWith(extension.suffix, end);
-}
-
-function findExtension(oldValue: string, newValue: string): Source['extension'] {
-  const at = newValue.length <= embeddedValueLengthMax ? newValue.indexOf(oldValue) : -1;
-  return at === -1 ? undefined : { prefix: newValue.slice(0, at), suffix: newValue.slice(at + oldValue.length) };
+  readonly extension: Extension | undefined;
 }
 
 /** Returns the changed fields by their old values. */
@@ -152,39 +133,6 @@ function isPassword(name: string): boolean {
 
 function toText(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : '';
-}
-
-/** Lists each text that could be the password of a URL, a DSN such as `user:password@tcp(db)`, or a setting. */
-function listPasswords(text: string): readonly Span[] {
-  const spans: Span[] = [];
-  const add = (start: number, written: string, value = written): void => {
-    spans.push({ start, end: start + written.length, value });
-    if (value.includes('%')) spans.push({ start, end: start + written.length, value: decodePercents(value) });
-  };
-  for (const match of text.matchAll(/(?:\/\/|^(?!mailto:))[^\s:/]*:(?!\/\/)/g)) {
-    const start = match.index + match[0].length;
-    const parts = text.slice(start, start + passwordLengthMax + 1).split('@', passwordEndsMax + 1);
-    for (let count = 1; count < parts.length; count++) add(start, parts.slice(0, count).join('@'));
-  }
-  for (const match of text.matchAll(/(?:password|passwd|pwd) *= */gi)) {
-    const start = match.index + match[0].length;
-    const rest = text.slice(start, start + passwordLengthMax);
-    const enclosed = /^(?:"(?:[^"]|"")*"|'(?:[^'\\]|''|\\.)*'|\{(?:[^}]|\}\})*\})/.exec(rest)?.[0].slice(1, -1);
-    if (enclosed !== undefined) {
-      add(start + 1, enclosed);
-      add(start + 1, enclosed, enclosed.replace(/(["'}])\1|\\(['\\])/g, '$1$2'));
-    }
-    for (const separator of [/;/, /\s/, /[&,]/]) add(start, (rest.split(separator, 1)[0] ?? '').trimEnd());
-  }
-  return spans;
-}
-
-function decodePercents(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }
 
 /** Of copies that overlap, the first and longest counts. */

@@ -164,7 +164,35 @@ export type AccessStep = {
 export type IndirectGrant = Omit<PathGrant, 'rules'> & { readonly step: AccessStep };
 
 /** `GET sys/access/path`. The path may start with a descendant namespace, and may omit the `data/` of a KV secret. */
-export type PathRequest = ReportRequest & { readonly path: string };
+export type PathRequest = ReportRequest & { readonly path: string; readonly copies?: SearchedValues };
+
+/** The values of a KV secret whose copies a report lists: the current ones, or those replaced in the period. */
+export type SearchedValues = 'current' | 'replaced';
+
+/** A field in the newest version of a KV secret that contains a value of another field. Paths omit `data/`. */
+export type ValueCopy = {
+  readonly path: string;
+  readonly field: string;
+  /** The newest searched version that has the value. Without versions, that is 1. */
+  readonly source: { readonly path: string; readonly field: string; readonly version: number };
+};
+
+/**
+ * Why a search may have missed a copy.
+ * - `unreadable-source`: the client may not read a version whose values it asked for.
+ * - `missing-version`: such a version is deleted or destroyed.
+ * - `unreadable-secrets`: the client may not read every secret in the folder, or may not list it.
+ * - `quota`: a rate limit quota refused the read of some secrets.
+ * - `limit`: the search had too many values or results, or too little time.
+ */
+export type CopySearchGap = 'unreadable-source' | 'missing-version' | 'unreadable-secrets' | 'quota' | 'limit';
+
+/** The copies of a secret's values in its top folder. An empty list means that there are none only without gaps. */
+export type CopySearchReport = Page<ValueCopy> & {
+  /** Such as `secret/shop/`. */
+  readonly folder: string;
+  readonly gaps: readonly CopySearchGap[];
+};
 
 /** Who can use a path, and who did. A path that no mount or route serves is an error (404). */
 export type PathReport = Report & {
@@ -197,6 +225,8 @@ export type PathReport = Report & {
     /** The last reads of the callers that are not known to have read this version, or whose hosts report another. */
     readonly not_read_by: Page<ReportedUse>;
   } | null;
+  /** Set for a KV secret if the request has `copies`. */
+  readonly copies?: CopySearchReport | undefined;
 };
 
 /**
@@ -254,7 +284,7 @@ export type PrincipalReport = Report & {
 };
 
 /** `POST sys/access/lookup` decides whether `name` is a path or a principal. */
-export type LookupRequest = PrincipalRequest;
+export type LookupRequest = PrincipalRequest & Pick<PathRequest, 'copies'>;
 export type LookupReport = PathReport | PrincipalReport;
 
 /** `role` is a role or user of an auth method. `engine-role` is a role of a secrets engine. */

@@ -14,8 +14,22 @@ interface State {
   pattern: string | undefined;
 }
 
-/** Returns a function that lists the longest of the non-empty `patterns` that ends at each offset of a text. */
-export function createTextFinder(patterns: readonly string[]): (text: string) => readonly FoundText[] {
+/** Lists the longest pattern that ends at each offset of a text. */
+export type TextFinder = (text: string) => readonly FoundText[];
+
+/** Number of the patterns' characters that one step of {@link buildTextFinder} adds. */
+const charactersPerStep = 2_048;
+
+/** @param patterns - None may be empty. */
+export function createTextFinder(patterns: readonly string[]): TextFinder {
+  const steps = buildTextFinder(patterns);
+  let step = steps.next();
+  while (step.done !== true) step = steps.next();
+  return step.value;
+}
+
+/** Like {@link createTextFinder}, in short steps between which the caller can let the event loop run. */
+export function* buildTextFinder(patterns: readonly string[]): Generator<void, TextFinder> {
   const root: State = { id: 0, fallback: undefined, pattern: undefined };
   const transitions = new Map<number, State>();
   const toKey = ({ id }: State, code: number): number => id * 0x1_0000 + code;
@@ -29,8 +43,11 @@ export function createTextFinder(patterns: readonly string[]): (text: string) =>
 
   // States are added in the order of their depth, so each one's fallback exists already.
   let open = patterns.map((pattern) => ({ pattern, state: root }));
+  let added = 0;
   for (let depth = 0; open.length > 0; depth++) {
     for (const cursor of open) {
+      added += 1;
+      if (added % charactersPerStep === 0) yield;
       const code = cursor.pattern.charCodeAt(depth);
       const key = toKey(cursor.state, code);
       let next = transitions.get(key);

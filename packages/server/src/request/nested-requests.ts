@@ -130,6 +130,26 @@ export function buildNestedWrite(call: Call, path: string, data: JsonObject): Sc
   };
 }
 
+/** Returns a read request with the client's token and from its address. */
+export function buildNestedRead(call: Call, scope: Scope, path: string, data: JsonObject): ScopedRequest {
+  const request = buildNestedWrite(call, path, data);
+  return { ...request, operation: 'read', token: call.presentedToken, scope, namespace: scope.path };
+}
+
+/** Writes both audit lines of a read that has passed {@link admitNestedRequest}. The response line has no data. */
+export async function auditNestedRead(
+  { audit }: Runtime,
+  client: Call,
+  request: ScopedRequest,
+  mount: ResolvedMount,
+): Promise<void> {
+  const audited = { ...request, ...describeOrigin(client) };
+  audit.copyCaller(request, audited, false);
+  const lines = audit.begin(audited, { mount });
+  await lines.writeRequest();
+  await lines.writeResponse({});
+}
+
 /**
  * Returns the call for a read whose admission several clients share. It has the client's address and time, but no
  * caller, so the route's result must not depend on one.

@@ -12,6 +12,7 @@
 // - A *gap* is a period in which uses may be missing. `uses/evidence.ts` defines it with the related terms.
 // - The *access graph* says who logs in as whom, and what depends on what. It is not stored (`graph/`).
 // - A *step* is one way to obtain the access of another principal (`reports/steps.ts`).
+// - A *copy* of a value is a field of another KV secret that contains it. It is not stored (`copies/find-copies.ts`).
 //
 // Each thread queues the uses that it has not seen in ten minutes, and the node records them in batches every ten
 // seconds (`uses/`). A report (`reports/`) first asks all members to flush their queues. Sealing or stopping a node

@@ -1,5 +1,5 @@
 import { getServiceRoleName } from '@lockstep/service/names';
-import type { PathReport } from '@lockstep/reports/access-reports';
+import type { CopySearchReport, PathReport, SearchedValues } from '@lockstep/reports/access-reports';
 import type { Operation } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { SecretSummary } from '@lockstep/contract/inventory';
@@ -14,6 +14,8 @@ import { canonicalizePath, canonicalizeRequestTarget } from '../../../../request
 import { descendByPath } from '../../../../request/routing/resolve-scope.ts';
 import { resolveMount } from '../../../../request/routing/resolve-mount.ts';
 import type { Scope } from '../../../../request/scope.ts';
+import { findCopies } from '../copies/find-copies.ts';
+import { sliceToPage } from './pages.ts';
 import { formatTime, listForwardedPaths, type ReportBody, type ReportContext } from './context.ts';
 import { findConsumedObject, readSettings } from './engine-objects.ts';
 import { UseCollector } from './format-uses.ts';
@@ -39,7 +41,11 @@ export interface LocatedPath {
 }
 
 /** Reports who can use a path, who did, and who has not read the current version of a secret. */
-export async function reportPath(context: ReportContext, located: LocatedPath): Promise<ReportBody<PathReport>> {
+export async function reportPath(
+  context: ReportContext,
+  located: LocatedPath,
+  searched: SearchedValues | undefined,
+): Promise<ReportBody<PathReport>> {
   const { scope, path, target, storedPath = path, secret } = located;
   const { runtime } = context;
   const { shortPath } = resolveKvPath(runtime, scope, path);
@@ -84,7 +90,19 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
       secret === undefined || secret.version === 0
         ? null
         : { version: secret.version, created: formatTime(secret.writtenMs), not_read_by: await outdated.toPage() },
+    copies: searched && secret && (await reportCopies(context, located, searched)),
   };
+}
+
+async function reportCopies(
+  { runtime, call, startMs, range }: ReportContext,
+  { scope, path }: LocatedPath,
+  searched: SearchedValues,
+): Promise<CopySearchReport> {
+  const versions = searched === 'current' ? searched : { replacedSinceMs: startMs };
+  const { copies, folders, gaps } = await findCopies(runtime, call, [{ scope, path, versions }]);
+  const items = copies.map((copy) => ({ path: copy.path, field: copy.field, source: copy.source }));
+  return { ...sliceToPage(items, range), folder: folders[0] ?? '', gaps };
 }
 
 /**

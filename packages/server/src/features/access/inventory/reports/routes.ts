@@ -3,7 +3,9 @@ import type {
   ImpactRequest,
   LookupRequest,
   PathRequest,
+  PrincipalRequest,
   ReportRequest,
+  SearchedValues,
   TightenRequest,
   UnusedRequest,
 } from '@lockstep/reports/access-reports';
@@ -88,7 +90,13 @@ const nameFields = {
     description: 'Find only this kind of principal',
     oneOf: ['entity', 'group', 'role', 'policy', 'token', 'secret-id'],
   }),
-} satisfies OwnFields<LookupRequest>;
+} satisfies OwnFields<PrincipalRequest>;
+const searchedValues: readonly SearchedValues[] = ['current', 'replaced'];
+const copiesField = textField({
+  description: "Also list the fields in a KV secret's top folder that contain its current or its replaced values",
+  oneOf: searchedValues,
+});
+const lookupFields = { ...nameFields, copies: copiesField } satisfies OwnFields<LookupRequest>;
 const changeFields = {
   operation: textField({
     description: 'Type of the request; replace is a write with its whole body',
@@ -127,12 +135,13 @@ const reports = [
       summary: 'Report who can use a path, and who did',
       fields: {
         path: textField({ description: 'API path or folder; a KV path may omit data/', required: true }),
+        copies: copiesField,
       } satisfies OwnFields<PathRequest>,
     },
-    async (context, { path }) => {
+    async (context, { path, copies }) => {
       const located = await locatePath(context, path);
       if (located instanceof LockstepError) throw located;
-      return await reportPath(context, located);
+      return await reportPath(context, located, parseSearchedValues(copies));
     },
   ),
   defineReport(
@@ -154,7 +163,7 @@ const reports = [
       path: 'access/lookup',
       restrictedBy: ['access/path', 'access/principal'],
       summary: 'Report on a path or a principal, whichever the name is',
-      fields: nameFields,
+      fields: lookupFields,
     },
     reportPathOrPrincipal,
   ),
@@ -207,7 +216,7 @@ const reports = [
  */
 async function reportPathOrPrincipal(
   context: ReportContext,
-  { name, kind }: FieldValues<typeof nameFields>,
+  { name, kind, copies }: FieldValues<typeof lookupFields>,
 ): Promise<JsonObject> {
   const atPath = await findPrincipalAtPath(context, name);
   if (atPath !== undefined) return await reportPrincipal(context, atPath);
@@ -217,7 +226,11 @@ async function reportPathOrPrincipal(
   const found = isPath ? undefined : await findPrincipal(context, name, kind);
   if (found !== undefined) return await reportPrincipal(context, found);
   if (located instanceof LockstepError) throw isLikePath ? located : createUnknownNameError();
-  return await reportPath(context, located);
+  return await reportPath(context, located, parseSearchedValues(copies));
+}
+
+function parseSearchedValues(text: string | undefined): SearchedValues | undefined {
+  return searchedValues.find((name) => name === text);
 }
 
 function createUnknownNameError(): LockstepError {
