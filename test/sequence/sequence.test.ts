@@ -126,7 +126,9 @@ test('install a cluster', async () => {
 
 test('prepare it, add two teams, and enroll hosts', async () => {
   expect((await follow('services/prepare')).match(/^web-\d +web +enrolled/gm)).toHaveLength(2);
-  await run('lockstep config new --no-cluster --team=search --members=mia,lee --hosts=search; lockstep apply -f . --prune');
+  await run(
+    'lockstep config new --no-cluster --team=search --members=mia,lee --hosts=search; lockstep apply -f . --prune',
+  );
   for (const name of ['ann', 'mia'])
     await run(`HOME=$(mktemp -d) lockstep login "$(lockstep user invite ${name})" password=chosen-password`);
   await expectNoDrift();

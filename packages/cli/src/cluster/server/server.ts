@@ -72,12 +72,13 @@ export function buildConfigCommand(terminal: Terminal): Command {
       const { buildConfigJsonSchema } = await import('@lockstep/server/node/config/config-schema');
       terminal.print(`${JSON.stringify(buildConfigJsonSchema(), undefined, 2)}\n`);
     });
-  const config = command(
-    'config',
-    "write a cluster's starting files, or check them",
-    [],
-  ).setProperties({ usesContext: false });
-  return config.addCommand(buildConfigNewCommand(terminal)).addCommand(buildValidateCommand(terminal)).addCommand(schema);
+  const config = command('config', "write a cluster's starting files, or check them", []).setProperties({
+    usesContext: false,
+  });
+  return config
+    .addCommand(buildConfigNewCommand(terminal))
+    .addCommand(buildValidateCommand(terminal))
+    .addCommand(schema);
 }
 
 /** Returns the selected node's configuration from the cluster file. */

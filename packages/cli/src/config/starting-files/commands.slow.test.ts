@@ -85,7 +85,9 @@ test('a clone without the secrets can add a team and change a user, but cannot c
   const { secret } = await node.data('POST', 'sys/users/ann/invite', {});
   await node.data('POST', 'sys/users/ann/accept', { secret, password });
   rmSync(join(folder, 'secrets'), { recursive: true });
-  await configure('new --no-cluster --team=billing --members=ann,lee --kubernetes=billing --gitlab=acme/billing@1.10 --hosts=007');
+  await configure(
+    'new --no-cluster --team=billing --members=ann,lee --kubernetes=billing --gitlab=acme/billing@1.10 --hosts=007',
+  );
   writeFileSync(join(folder, 'cluster.yaml'), read('cluster.yaml').replace('1h', '2h'));
   expect(await run('apply --prune')).toMatchObject({ code: 0 });
   expect(await run('drift --prune')).toMatchObject({ code: 0 });
