@@ -56,3 +56,11 @@ export const createTokenFields = {
     }),
   ),
 };
+
+/** The field of `create-orphan` with which the owner of a node of `lockstep up` acts under her own name. */
+export const entityIdField = textField({
+  grantsPolicies: 'indirect',
+  description: "ID of the token's entity; needs sudo, and a token of lockstep up that has no entity",
+  default: '',
+  max: 64,
+});

@@ -27,7 +27,7 @@ import type { BuiltInDecision } from '@lockstep/contract/built-in-route';
 import { handOverLinks, parsePrincipal, requireLinksWithinLimit } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
-import { appendIdentityLinks, withLinks } from './links.ts';
+import { appendIdentityLinks, derivesFromMember, withLinks } from './links.ts';
 import { isBlocked } from './containment/blocks.ts';
 import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 import { sourcesFactVersion } from '@lockstep/contract/login-source';
@@ -39,6 +39,8 @@ interface CreationMode {
   readonly isOrphan: boolean;
   readonly path: string;
   readonly role?: TokenRole;
+  /** The request's `entity_id`, if it is not empty. */
+  readonly entityId?: string;
 }
 
 /**
@@ -61,7 +63,8 @@ export function createToken(
   const params = applyRoleSettings(requested, { role: mode.role, parent, address: call.from?.address ?? '' });
   requireAlias(request.entity_alias, mode.role);
   const entity = request.entity_alias === '' ? undefined : runtime.resolveAliasEntity(call, request.entity_alias);
-  const context = { parent, mode, runtime, aliasEntityId: entity?.entityId ?? '' };
+  if (mode.entityId) requireEntityChoice(call, creator, { runtime, entityId: mode.entityId });
+  const context = { parent, mode, runtime, aliasEntityId: entity?.entityId ?? mode.entityId ?? '' };
   const decision = params.type === 'batch' ? createBatch(call, params, context) : createService(call, params, context);
   const annotated = annotateReply(call, decision, {
     runtime,
@@ -118,7 +121,7 @@ interface CreationContext {
   readonly parent: Token;
   readonly mode: CreationMode;
   readonly runtime: TokenEngineRuntime;
-  /** ID of the entity that the request's `entity_alias` refers to, or empty if that field is unset. */
+  /** ID of the entity that the request's `entity_alias` or `entity_id` names, or empty. */
   readonly aliasEntityId: string;
 }
 
@@ -132,6 +135,21 @@ function requireAlias(alias: string, role: TokenRole | undefined): void {
     throw new LockstepError('invalid-input', "'entity_alias' is only allowed in combination with token role");
   if (!role.allowedAliases.some((pattern) => matchesGlob(pattern, alias.toLowerCase())))
     throw new LockstepError('invalid-input', "invalid 'entity_alias' value");
+}
+
+/** Only the machine of a cluster's member may choose an entity without a token role. It can generate a root token. */
+function requireEntityChoice(
+  call: Call,
+  creator: Token,
+  { runtime, entityId }: { readonly runtime: TokenEngineRuntime; readonly entityId: string },
+): void {
+  if (call.caller?.hasSudo !== true || creator.entityId !== '' || !derivesFromMember(creator))
+    throw new LockstepError(
+      'denied',
+      'permission denied: entity_id needs sudo, and a token of lockstep up that has no entity',
+    );
+  if (!runtime.isEntityEnabled(call.namespace.id, entityId))
+    throw fieldError('entity_id', 'must be the ID of an entity that is not disabled');
 }
 
 function createService(call: Call, request: CreateRequest, context: CreationContext): Decision<TokenFact> {
@@ -209,14 +227,21 @@ function hasOnlyNamedPolicies(
   return isListed || parent.hasOnlyNamedPolicies;
 }
 
-/** Gives a new token the links of its creator, and those of its `entity_alias`. */
+/** Gives a new token the links of its creator, and those of its `entity_alias` or `entity_id`. */
 function inheritLinks(call: Call, { entity_alias: name }: CreateRequest, token: IssuedToken): IssuedToken {
   const timeMs = getLogTimeMs(call);
   const inherited = token.parentId === '' ? listOrphanLinks(call) : (call.caller?.provenance ?? []);
-  const identity = { mount: call.mount, alias: { name, metadata: {} }, entityId: token.entityId };
-  const linked = withLinks(token, name === '' ? inherited : appendIdentityLinks(inherited, identity, timeMs), timeMs);
-  if (name !== '' && isBlocked(call.state, () => linked.links))
-    throw new LockstepError('denied', 'permission denied: the entity_alias is contained');
+  // An orphan inherits no entity.
+  const hasChosenEntity = name !== '' || (token.parentId === '' && token.entityId !== '');
+  const alias = name === '' ? undefined : { name, metadata: {} };
+  const identity = { mount: call.mount, alias, entityId: token.entityId };
+  const linked = withLinks(
+    token,
+    hasChosenEntity ? appendIdentityLinks(inherited, identity, timeMs) : inherited,
+    timeMs,
+  );
+  if (hasChosenEntity && isBlocked(call.state, () => linked.links))
+    throw new LockstepError('denied', `permission denied: the ${name === '' ? 'entity' : 'entity_alias'} is contained`);
   requireLinksWithinLimit(linked.links);
   return linked;
 }

@@ -26,6 +26,7 @@ const tokenEngine = createTokenEngine({
   applySources: (token) => token,
   describeOrigin: () => new Uint8Array(0),
   identityPolicies: () => [],
+  isEntityEnabled: () => true,
   unknownPolicies: (_namespace, names) => names.filter((name) => name === 'misspelled'),
   resolveAliasEntity: (_call, name) => ({ entityId: `entity of ${name}`, facts: [] }),
   renewLogin: () => Promise.reject(new Error('no login method')),

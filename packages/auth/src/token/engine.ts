@@ -9,7 +9,7 @@ import { secretField } from '@lockstep/contract/secret-fields';
 import { ignoreVaultFields } from '@lockstep/contract/vault-fields';
 import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import { applyTokenFact } from './apply.ts';
-import { createTokenFields } from './create-fields.ts';
+import { createTokenFields, entityIdField } from './create-fields.ts';
 import { createToken } from './create-token.ts';
 import { type TokenFact, tokenFacts } from './facts.generated.ts';
 import { batchTokenLengthMax, tokenLengthMax } from './limits.ts';
@@ -78,10 +78,10 @@ const createRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
     issues: 'token',
     restrictedBy: ['create'],
     summary: 'Create an orphan token',
-    fields: createTokenFields,
+    fields: { ...createTokenFields, entity_id: entityIdField },
     onRepeat: 'supersede',
-    handle: (call, fields) =>
-      createToken(call, fields, { runtime, mode: { isOrphan: true, path: 'auth/token/create-orphan' } }),
+    handle: (call, { entity_id: entityId, ...fields }) =>
+      createToken(call, fields, { runtime, mode: { isOrphan: true, path: 'auth/token/create-orphan', entityId } }),
   }),
 ];
 

@@ -121,6 +121,11 @@ export function deriveMemberPrincipal(node: NodeId): string {
   return derivePrincipal(rootNamespace, 'member', String(node));
 }
 
+/** Reports whether a token is one of `lockstep up`, or derives from one. */
+export function derivesFromMember({ links }: Pick<IssuedToken, 'links'>): boolean {
+  return links.some(({ principal }) => parsePrincipal(principal, 'member') !== undefined);
+}
+
 /** Returns the principal of a secret ID. It includes the mount, because an import chooses its accessors. */
 export function deriveSecretIdPrincipal(
   { namespace, id }: Pick<MountView, 'namespace' | 'id'>,

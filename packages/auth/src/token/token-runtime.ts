@@ -18,6 +18,8 @@ export interface TokenEngineRuntime {
   readonly applySources: (token: Token) => Token | undefined;
   /** Returns the encoded `Origin` of a token. It is empty if the token derives from no login or token role. */
   readonly describeOrigin: (token: Token) => Uint8Array;
+  /** Reports whether an entity exists, and is not disabled. */
+  readonly isEntityEnabled: (namespace: NamespaceId, entityId: string) => boolean;
   /** Returns the names for which the namespace has no policy. */
   readonly unknownPolicies: (namespace: NamespaceId, names: readonly string[]) => readonly string[];
   /**

@@ -44,7 +44,7 @@ export async function saveContext(session: NodeSession, isRestored = false): Pro
   const { terminal, folder, config } = session;
   const home = terminal.homeDirectory;
   const earlier = findNodeContext(terminal, folder);
-  const token = (await renewToken(session)) ?? (await createToken(session, earlier?.token));
+  const token = (await renewToken(session)) ?? (await createToken(session, earlier));
   const name = earlier?.name ?? chooseName(listContextNames(home));
   const ca = copyCa(session, name);
   // With a certificate of the user's own, the system's CAs apply unless she has set another.
@@ -88,15 +88,26 @@ export async function renewToken(session: NodeSession): Promise<string | undefin
 }
 
 /** Creates a token that ends when the node is removed, because it derives from the node's root token. */
-async function createToken(session: NodeSession, replaced: string | undefined): Promise<string> {
+async function createToken(session: NodeSession, earlier: NamedContext | undefined): Promise<string> {
   const fields = {
     policies: ['admin'],
     period: tokenPeriodSeconds,
     display_name: `up-${session.node.name}`,
     meta: { node_id: String(session.node.id) },
   };
-  const { display_name, meta, accessor } = await lookUpToken(session, replaced);
-  const { auth } = await withRootToken(session, (api) => api.call('write', 'auth/token/create-orphan', fields));
+  const { display_name, meta, accessor } = await lookUpToken(session, earlier?.token);
+  const { auth } = await withRootToken(session, async (api) => {
+    if (earlier?.entityId !== undefined)
+      try {
+        const own = { entity_id: earlier.entityId, display_name: earlier.username };
+        return await api.call('write', 'auth/token/create-orphan', { ...fields, ...own });
+      } catch (error) {
+        // The person has been removed, disabled or contained. The machine's owner still administers the cluster.
+        if (!(error instanceof CliError && (error.status === 400 || error.status === 403))) throw error;
+        session.terminal.printError(`WARNING! Your context no longer acts as ${earlier.username}: ${error.message}\n`);
+      }
+    return await api.call('write', 'auth/token/create-orphan', fields);
+  });
   // Revoking the replaced token would stop every command that `lockstep run` has started with it.
   if (display_name === unlinkedTokenName && !meta)
     session.terminal.printError(

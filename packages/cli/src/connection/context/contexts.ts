@@ -26,6 +26,8 @@ export interface NamedContext {
   readonly headers?: HttpHeaders | undefined;
   /** The folder of the node, if `lockstep up` maintains this context. */
   readonly upDirectory?: string | undefined;
+  /** The entity of `username`, if the tokens that `lockstep up` saves here act as her. `team create` sets it. */
+  readonly entityId?: string | undefined;
 }
 
 /** Returns a context. Throws if it does not exist. */

@@ -25,6 +25,8 @@ export function createTokenEngineRuntime(
       listIdentityPolicies(readIdentity(forReply, { mounts: getNamespaceMounts(namespace) }, entityId)),
     applySources: (token) => applySources(runtime, token),
     describeOrigin: (token) => describeOrigin(runtime, token),
+    isEntityEnabled: (namespace, entityId) =>
+      readIdentity(forReply, { mounts: getNamespaceMounts(namespace) }, entityId)?.entity.isDisabled === false,
     unknownPolicies: (namespace, names) =>
       names.filter((name) => !hasPolicy(forReply.state(getNamespaceMounts(namespace).policy), name)),
     resolveAliasEntity: (call, name) => {
