@@ -461,6 +461,7 @@ export const serverFilesThatTestEngineKinds: readonly string[] = [
   'features/access/inventory/reports/references.ts',
   'features/access/inventory/resolve-principal.ts',
   'features/access/inventory/uses/read-uses.ts',
+  'features/access/users/login-names.ts',
   'features/api/plugins/plugin-routes.ts',
   'features/workloads/services/diagnosis/check-needs.ts',
   'features/workloads/services/host-groups.ts',

@@ -79,6 +79,13 @@ export interface ClusterView {
    */
   readonly findAncestorIdentity: (id: string) => 'entity' | 'group' | undefined;
   /**
+   * Throws `failed-precondition` if a team's lead has invited an entity, and no administrator has confirmed who holds
+   * it. Call it before giving an entity or a login name more access. The entity may be of an ancestor namespace.
+   */
+  readonly requireConfirmedLogin: (
+    login: { readonly entityId: string } | { readonly mountAccessor: string; readonly name: string },
+  ) => void;
+  /**
    * Waits until the standby region has every committed write on disk. Returns at once in a cluster without one. Call it
    * after reading a stored password, and before setting that password in an external system.
    *

@@ -47,6 +47,8 @@ export interface StoredCredential {
   /** The links of whoever requested the credential, and then its own, if a client can log in with it. */
   readonly links: readonly Link[];
   readonly isCa?: boolean;
+  /** For a certificate of a role, the API path that issues from that role, relative to the mount. */
+  readonly issuePath?: string;
   /** The role and the alias name with which the credential logs in to this mount. */
   readonly login?: { readonly role: string; readonly aliasName: string };
 }

@@ -1,4 +1,5 @@
 import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import { requireConfirmed } from './unconfirmed-logins.ts';
 import { LockstepError } from '@lockstep/contract/errors';
 import { mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
@@ -67,6 +68,8 @@ function writeAlias(call: Call, input: AliasInput, isOfGroup: boolean): Decision
   const ownerId = wantedId ?? generateUuid(call.random);
   const buildOwnerFact = isOfGroup ? buildExternalGroupFact : buildEntityFact;
   if (wantedId !== undefined) requireOwner(call, { id: former?.id, ownerId, mountAccessor, isGroupAlias: isOfGroup });
+  if (!isOfGroup && (former?.ownerId !== ownerId || existing === undefined))
+    for (const id of [ownerId, former?.ownerId ?? ownerId]) requireConfirmed(readEntity(call.state, id));
   const alias: Alias = {
     id: former?.id ?? generateUuid(call.random),
     name,
@@ -130,7 +133,15 @@ function deleteAlias(call: Call, alias: Alias | undefined): Decision<IdentityFac
 function buildEntityFact(call: Call, id: string): IdentityFact {
   const name = `entity_${call.random(4).toString('hex')}`;
   const defaults = { metadata: [], policies: [], mergedIds: [], accessGrantIds: [], aliasIds: [], isDisabled: false };
-  return { type: 'entityStored', id, name, ...defaults, createdMs: call.now, updatedMs: call.now };
+  return {
+    type: 'entityStored',
+    id,
+    name,
+    ...defaults,
+    createdMs: call.now,
+    updatedMs: call.now,
+    teamOrigin: undefined,
+  };
 }
 
 function buildExternalGroupFact(call: Call, id: string): IdentityFact {

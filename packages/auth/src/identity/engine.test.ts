@@ -26,6 +26,7 @@ it('finds the entities with policies, and examines a bounded number in each requ
     metadata: [],
     mergedIds: [],
     accessGrantIds: [],
+    teamOrigin: undefined,
     aliasIds: [],
     isDisabled: false,
     createdMs: 1,

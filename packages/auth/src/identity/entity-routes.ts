@@ -15,6 +15,7 @@ import { mergeEntities, entityMergeFields } from './merge-entities.ts';
 import { findEntityByName, readEntity } from './read-identity.ts';
 import { buildEntityRemovals } from './remove-entities.ts';
 import { summarizeEntity, formatEntity } from './replies.ts';
+import { requireConfirmed } from './unconfirmed-logins.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const name = caseInsensitiveField(textField({ description: 'Name of the entity', default: '', max: nameLengthMax }));
@@ -52,7 +53,9 @@ function writeEntity(call: Call, input: EntityInput): Decision<IdentityFact> {
     mergedIds: before?.mergedIds ?? [],
     aliasIds: before?.aliasIds ?? [],
     accessGrantIds: [],
+    teamOrigin: before?.teamOrigin,
   };
+  if (entity.policies.some((policy) => before?.policies.includes(policy) === false)) requireConfirmed(before);
   return {
     facts: [{ type: 'entityStored', ...entity }],
     reply: before === undefined ? { data: { id: entity.id, name: newName, aliases: null } } : {},

@@ -28,6 +28,42 @@ export const pairCodec: wire.MessageCodec<Pair> = /* @__PURE__ */ wire.createMes
   },
 );
 
+/** The team on whose behalf someone has invited a person. */
+export interface TeamOrigin {
+  readonly team: string;
+  /** The ID of the team's group of leads, which a later team of the same name does not share. */
+  readonly leadsGroupId: string;
+  /** The entity of the invitation's author, or empty. */
+  readonly inviterId: string;
+  /** Whether an administrator has invited the person, reset her password, or confirmed that she holds the login. */
+  readonly isConfirmed: boolean;
+}
+export const teamOriginCodec: wire.MessageCodec<TeamOrigin> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<TeamOrigin> = {
+      team: '',
+      leadsGroupId: '',
+      inviterId: '',
+      isConfirmed: false,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.team = reader.readText(); break;
+        case 2: value.leadsGroupId = reader.readText(); break;
+        case 3: value.inviterId = reader.readText(); break;
+        case 4: value.isConfirmed = reader.readBool(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.team);
+    writer.writeText(2, value.leadsGroupId);
+    writer.writeText(3, value.inviterId);
+    writer.writeBool(4, value.isConfirmed);
+  },
+);
+
 /** A client identity that is independent of the auth method. */
 export interface Entity {
   /** A UUID. */
@@ -45,6 +81,8 @@ export interface Entity {
   readonly aliasIds: readonly string[];
   /** The entity's active access requests. Apply maintains the list, and ignores it in a fact. */
   readonly accessGrantIds: readonly string[];
+  /** Set if the invitation of a team created the entity. Since fact version 15. */
+  readonly teamOrigin: TeamOrigin | undefined;
 }
 export const entityCodec: wire.MessageCodec<Entity> = /* @__PURE__ */ wire.createMessageCodec(
   (reader) => {
@@ -59,6 +97,7 @@ export const entityCodec: wire.MessageCodec<Entity> = /* @__PURE__ */ wire.creat
       mergedIds: [],
       aliasIds: [],
       accessGrantIds: [],
+      teamOrigin: undefined,
     };
     while (!reader.isAtEnd)
       switch (reader.nextField()) {
@@ -72,6 +111,7 @@ export const entityCodec: wire.MessageCodec<Entity> = /* @__PURE__ */ wire.creat
         case 8: reader.readRepeatedText(value.mergedIds); break;
         case 9: reader.readRepeatedText(value.aliasIds); break;
         case 60: reader.readRepeatedText(value.accessGrantIds); break;
+        case 61: value.teamOrigin = reader.readMessage(teamOriginCodec); break;
         default: reader.skipField();
       }
     return value;
@@ -87,6 +127,7 @@ export const entityCodec: wire.MessageCodec<Entity> = /* @__PURE__ */ wire.creat
     writer.writeRepeatedText(8, value.mergedIds);
     writer.writeRepeatedText(9, value.aliasIds);
     writer.writeRepeatedText(60, value.accessGrantIds);
+    writer.writeMessage(61, value.teamOrigin, teamOriginCodec);
   },
 );
 
@@ -1595,6 +1636,10 @@ export interface UserInvitation {
    * 0 invites a new user. Since fact version 14.
    */
   readonly userVersion: number;
+  /**
+   * Set if the author invites as a lead. `groups` are then the team's, and `policies` is empty. Since fact version 15.
+   */
+  readonly teamOrigin: TeamOrigin | undefined;
 }
 export const userInvitationCodec: wire.MessageCodec<UserInvitation> = /* @__PURE__ */ wire.createMessageCodec(
   (reader) => {
@@ -1606,6 +1651,7 @@ export const userInvitationCodec: wire.MessageCodec<UserInvitation> = /* @__PURE
       groups: [],
       policies: [],
       userVersion: 0,
+      teamOrigin: undefined,
     };
     while (!reader.isAtEnd)
       switch (reader.nextField()) {
@@ -1616,6 +1662,7 @@ export const userInvitationCodec: wire.MessageCodec<UserInvitation> = /* @__PURE
         case 5: reader.readRepeatedText(value.groups); break;
         case 6: reader.readRepeatedText(value.policies); break;
         case 7: value.userVersion = reader.readUint(); break;
+        case 8: value.teamOrigin = reader.readMessage(teamOriginCodec); break;
         default: reader.skipField();
       }
     return value;
@@ -1628,6 +1675,7 @@ export const userInvitationCodec: wire.MessageCodec<UserInvitation> = /* @__PURE
     writer.writeRepeatedText(5, value.groups);
     writer.writeRepeatedText(6, value.policies);
     writer.writeUint(7, value.userVersion);
+    writer.writeMessage(8, value.teamOrigin, teamOriginCodec);
   },
 );
 

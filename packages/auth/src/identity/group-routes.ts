@@ -124,6 +124,7 @@ async function diffMembers(call: Call, group: Group, input: GroupInput): Promise
   const removed = present.filter((member) => !wanted.has(member));
   await validateMemberLimits(scan, added, removed);
   await validateEnforcedMembers(call, group, added);
+  await mapYielding(added, (entityId) => call.cluster.requireConfirmedLogin({ entityId }));
   if (added.length + removed.length === 0) return [];
   return [{ type: 'membersChanged', groupId: group.id, added, removed }];
 }

@@ -64,7 +64,13 @@ function buildNewEntityFacts(options: {
 }): readonly IdentityFact[] {
   const { entityId, mountAccessor, name, metadata, now, random } = options;
   const times = { createdMs: now, updatedMs: now };
-  const entity = { name: `entity_${random(8).toString('hex')}`, metadata: [], policies: [], isDisabled: false };
+  const entity = {
+    name: `entity_${random(8).toString('hex')}`,
+    metadata: [],
+    policies: [],
+    isDisabled: false,
+    teamOrigin: undefined,
+  };
   const alias = { name, mountAccessor, ownerId: entityId, metadata, customMetadata: [], isGroupAlias: false };
   return [
     { type: 'entityStored', id: entityId, ...entity, ...times, mergedIds: [], accessGrantIds: [], aliasIds: [] },

@@ -10,7 +10,15 @@ it('reads all members of a group with more than 10,000', async () => {
   const tried = createHarness();
   const { data: { id: groupId } = {} } = await tried.request('write', 'group/name/staff');
   const added = Array.from({ length: 10_001 }, (_, index) => `${index}`);
-  const common = { metadata: [], mergedIds: [], accessGrantIds: [], aliasIds: [], policies: [], isDisabled: false };
+  const common = {
+    metadata: [],
+    mergedIds: [],
+    accessGrantIds: [],
+    teamOrigin: undefined,
+    aliasIds: [],
+    policies: [],
+    isDisabled: false,
+  };
   const facts = [
     ...added.map((id) =>
       identityFacts.encode({ type: 'entityStored', id, name: id, createdMs: 1, updatedMs: 1, ...common }),

@@ -11,6 +11,7 @@ import { buildEntityRemovals } from './remove-entities.ts';
 const aliasesPerEntityMax = 64;
 /** Maximum entities that were merged into one. Its containment needs a block for each. */
 const mergedIdsPerEntityMax = 128;
+import { requireConfirmed } from './unconfirmed-logins.ts';
 
 type MergeInput = FieldValues<typeof entityMergeFields>;
 
@@ -52,6 +53,7 @@ export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityF
   if (disabled !== undefined)
     throw new LockstepError('invalid-input', `entity "${disabled.name}" is disabled: enable it first, or delete it`);
   const all = [target, ...merged];
+  for (const one of all) requireConfirmed(one);
   const aliases = all.flatMap((one) => one.aliasIds.map((id) => readAlias(call.state, id)));
   const { retained, dropped } = resolveAliasConflicts(
     aliases.filter((one) => one !== undefined),

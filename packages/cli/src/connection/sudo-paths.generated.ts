@@ -174,5 +174,6 @@ export const sudoPaths: readonly (readonly [string, string])[] = [
   ['write', 'sys/storage/raft/snapshot'],
   ['write', 'sys/storage/raft/snapshot-force'],
   ['delete', 'sys/teams/{name}'],
+  ['write', 'sys/users/{name}/confirm'],
   ['write', 'transit/import/keys/{name}'],
 ];

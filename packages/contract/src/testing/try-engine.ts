@@ -154,6 +154,7 @@ const harnessCluster: Omit<Call['cluster'], 'rollback' | 'time' | 'getExternalKe
   findVersionedMount: () => undefined,
   hasChildNamespace: () => false,
   findAncestorIdentity: () => undefined,
+  requireConfirmedLogin: () => undefined,
   requireStandby: async () => undefined,
   listStandbyWarnings: () => [],
   findTimerDelay: () => undefined,

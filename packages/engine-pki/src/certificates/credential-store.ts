@@ -76,6 +76,7 @@ function toCredential(mount: MountView, serial: string, record: Certificate): St
     key: certificateStorageKey(serial),
     id,
     path: `cert/${id}`,
+    ...(record.role !== '' && { issuePath: `issue/${record.role}` }),
     name,
     expiresMs: record.notAfterSeconds * 1000,
     links: listCertificateLinks(mount, { serial, names: record.names, links: record.links }),

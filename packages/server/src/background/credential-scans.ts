@@ -88,13 +88,15 @@ export async function* scanTokens(
   }
 }
 
+/** @param idPrefix - Selects leases by the start of their ID, which is the path of their request. */
 export async function* scanLeases(
   runtime: StateReader,
   call: ScanCall,
   scope: Scope,
+  idPrefix = '',
 ): AsyncGenerator<Credential & { readonly kind: 'lease' }> {
   const state = getScanState(runtime, scope.mounts.lease);
-  for await (const key of scanKeys(state, leasePrefix)) {
+  for await (const key of scanKeys(state, leasePrefix + idPrefix)) {
     requireActive(call);
     const lease = readLease(state, key.slice(leasePrefix.length));
     if (lease !== undefined) yield { kind: 'lease', scope, lease, links: lease.links };

@@ -3,6 +3,7 @@ export { accessGrantsFeature } from '../features/access/access-grants/feature.ts
 export { containmentFeature } from '../features/access/containment/feature.ts';
 export { inventoryFeature } from '../features/access/inventory/feature.ts';
 export { sourcesFeature } from '../features/access/sources/feature.ts';
+export { teamPeopleFeature } from '../features/access/team-people/feature.ts';
 export { teamsFeature } from '../features/access/teams/feature.ts';
 export { usersFeature } from '../features/access/users/feature.ts';
 export { capabilitiesFeature } from '../features/api/capabilities/feature.ts';

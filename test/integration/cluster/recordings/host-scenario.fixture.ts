@@ -38,6 +38,7 @@ const userInvitation = {
   groups: ['shop'],
   policies: ['web'],
   userVersion: 0,
+  teamOrigin: undefined,
 } as const;
 
 const hostFacts: readonly IdentityFact[] = [

@@ -3,6 +3,7 @@ import { command, type SessionFactory } from '../../program/command.ts';
 import { buildCreateCommand } from './create.ts';
 import { buildDeleteCommand } from './delete.ts';
 import { buildListCommand } from './list.ts';
+import { buildAddCommand, buildRemoveCommand } from './people.ts';
 import { buildSetCommand } from './set.ts';
 import { buildShowCommand } from './show.ts';
 
@@ -12,6 +13,8 @@ export function buildTeamCommand(connect: SessionFactory): Command {
     .addCommand(buildCreateCommand(connect))
     .addCommand(buildListCommand(connect))
     .addCommand(buildShowCommand(connect))
+    .addCommand(buildAddCommand(connect))
+    .addCommand(buildRemoveCommand(connect))
     .addCommand(buildSetCommand(connect))
     .addCommand(buildDeleteCommand(connect));
 }

@@ -29,7 +29,7 @@ interface UserOptions {
   readonly mfa?: readonly string[];
 }
 
-type Invitation = Pick<HostInvitation, 'name' | 'expire_time' | 'members'> & {
+export type Invitation = Pick<HostInvitation, 'name' | 'expire_time' | 'members'> & {
   readonly groups: readonly string[];
   readonly policies: readonly string[];
   readonly secret: string;
@@ -66,6 +66,16 @@ export function buildUserCommand(connect: SessionFactory): Command {
   ])
     .argument('<name>', 'the username')
     .action((name: string, options: UserOptions, cmd: Command) => resetPassword(connect(cmd), name, options));
+  const confirm = command('confirm', "confirm that the right person holds a login that a team's lead has invited", [
+    'lockstep user confirm mia',
+  ])
+    .argument('<name>', 'the username')
+    .action(async (name: string, _options: object, cmd: Command) => {
+      const { api, format, terminal } = connect(cmd);
+      const response = await api.call('write', `sys/users/${requireUsername(name)}/confirm`);
+      const done = `Success! ${name} can now get groups and policies outside the team.`;
+      printResponse(terminal, { ...response, data: undefined }, { format, field: undefined, done });
+    });
   const remove = command(
     'remove',
     "delete a user or an invitation, and revoke the user's tokens; after a theft, use contain",
@@ -88,10 +98,11 @@ export function buildUserCommand(connect: SessionFactory): Command {
     .addCommand(list)
     .addCommand(password)
     .addCommand(withInvitationOptions(reset))
+    .addCommand(confirm)
     .addCommand(addImpactOptions(remove));
 }
 
-function withInvitationOptions(base: Command): Command {
+export function withInvitationOptions(base: Command): Command {
   return base
     .option('--ttl <duration>', "the invitation's lifetime; it also ends with your token (default: 24h)")
     .option(
@@ -122,7 +133,7 @@ async function resetPassword(session: CommandSession, name: string, options: Use
 }
 
 /** `effect` is a sentence that says what the invitation does. */
-function printInvitation(
+export function printInvitation(
   { format, terminal }: CommandSession,
   { response, cluster }: { readonly response: Invitation; readonly cluster: InvitingCluster },
   effect: string,
@@ -207,7 +218,7 @@ async function hasValidToken({ api, settings }: CommandSession): Promise<boolean
   );
 }
 
-function requireUsername(name: string): string {
+export function requireUsername(name: string): string {
   if (usernamePattern.test(name)) return name;
   throw createLocalError(`a username ${usernameRule}`, 'Choose a name such as mia or mia@example.com.');
 }

@@ -19,6 +19,7 @@ import { assignSealKeyFile, type PlannedConfig, suggestSealKeyFile } from './nod
 import { listNewestSnapshots } from './newest-snapshots.ts';
 import type { NodeFolder } from './node-folder.ts';
 import { redeemInvitation } from './node-invitation.ts';
+import { administratorPolicy } from './administrator-policy.ts';
 import { type NodeSession, waitFor, withRootToken } from './node-session.ts';
 import { listSealKeyFiles, type SealKey } from './seal-keys.ts';
 
@@ -42,7 +43,7 @@ path "secret/metadata/*" { capabilities = ["read", "list", "scan"] }
 path "secret/subkeys/*"  { capabilities = ["read"] }
 path "secret/undelete/*" { capabilities = ["update"] }
 `,
-  admin: 'path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "scan", "sudo"] }',
+  admin: administratorPolicy,
 };
 
 /**

@@ -21,7 +21,7 @@ import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { nextBasePort } from '@lockstep/test/support/cluster/ports';
 import { waitTimeoutMs } from '@lockstep/test/support/wait';
-import { afterAll, expect, test, vi } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { readContext } from '../../connection/context/contexts.ts';
 import { decodeUserInvitation } from '../../workloads/host/enrollment-token.ts';
 import { createTerminal, runCli } from '../../program/run-cli.fixture.ts';
@@ -162,6 +162,39 @@ test('sends nothing to a program that takes the port, and keeps the data and tok
   first = await spawnUp('ann', `--port=${port + 10}`).ready();
   expect(await readSecret('ann')).toMatchObject(found);
   expect(readContext(join(root, 'ann'), 'local').token).toBe(token);
+});
+
+test('acts as the founder of a team without a login, until she is contained', async () => {
+  const lookUp = async () => JSON.parse((await cli('fay', 'token lookup --format=json')).out).data;
+  let up = await spawnUp('fay', `--port=${port + 20}`).ready();
+  onTestFinished(() => up.kill());
+  expect((await cli('fay', 'team create shop --lead=fay password=chosen-by-fay')).out).toContain('You are the lead');
+  const { entity_id, accessor } = await lookUp();
+  expect(await lookUp()).toMatchObject({
+    period: 32 * 86_400,
+    identity_policies: expect.arrayContaining(['team/shop-leads']),
+  });
+  await cli('fay', 'kv put secret/shop/production/orders A=b');
+  expect((await cli('fay', 'kv history secret/shop/production/orders')).out).toContain('fay');
+  expect(readFileSync(getFile('fay', 'audit/audit.log'), 'utf8')).toContain(`"entity_id":"${entity_id}"`);
+  await cli('mia', `login ${(await cli('fay', 'team add shop mia')).out.trim()} password=chosen-by-mia`);
+  const { id } = JSON.parse((await cli('mia', 'access request --format=json --reason=a shop-production')).out);
+  expect(await cli('fay', `access approve ${id}`)).toMatchObject({ code: 0 });
+
+  const restart = async (): Promise<void> => {
+    await up.kill();
+    up = spawnUp('fay');
+    await until(() => up.output().includes('Ctrl-C to stop'));
+  };
+  await restart();
+  expect(await lookUp()).toMatchObject({ entity_id, accessor });
+  await cli('fay', 'token revoke --self');
+  await restart();
+  expect(await lookUp()).toMatchObject({ entity_id });
+  expect(await cli('fay', 'write sys/containment/contain principal=fay force=true')).toMatchObject({ code: 0 });
+  await restart();
+  expect(up.output()).toContain('no longer acts as fay');
+  expect(await lookUp()).toMatchObject({ entity_id: '', policies: ['admin', 'default'] });
 });
 
 test('replaces a revoked token at the next start, and does not repeat the setup', async () => {

@@ -10,7 +10,8 @@ import { defaultPort, isSameAddress } from '../../connection/token-source.ts';
 import type { InvitingCluster } from './enrollment-token.ts';
 import { describeTrust } from './token-trust.ts';
 
-type MemberList = Pick<HostInvitation, 'members'>;
+/** A response of `team add` has no members unless it is an invitation. */
+type MemberList = Partial<Pick<HostInvitation, 'members'>>;
 
 /** Creates an invitation, and describes how its recipient connects. `addresses` replace those of the members. */
 export async function requestInvitation<Response extends MemberList>(
@@ -36,7 +37,7 @@ export async function requestInvitation<Response extends MemberList>(
  * Uses the members' addresses, unless this client reaches the cluster through a load balancer.
  * Its own region comes first.
  */
-function selectRegions({ members }: MemberList, own: Address): InvitingCluster['regions'] {
+function selectRegions({ members = [] }: MemberList, own: Address): InvitingCluster['regions'] {
   const usable = members.filter(({ address }) => address.startsWith(own.isPlain ? 'http://' : 'https://'));
   const isLoopback = /^(localhost|127(\.\d+){3}|::1)$/.test(own.host);
   const near = usable.find(({ address }) => isSameAddress(address, own.text)) ?? (isLoopback ? usable[0] : undefined);

@@ -1,6 +1,6 @@
 import type { ClusterView } from '@lockstep/contract/cluster-view';
 import type { ExternalKey } from '@lockstep/contract/external-key';
-import type { MountId, TimeMs } from '@lockstep/contract/ids';
+import type { MountId, NamespaceId, TimeMs } from '@lockstep/contract/ids';
 import { readClusterAddress } from '@lockstep/engine-system/standby-settings';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
@@ -9,7 +9,8 @@ import { getMountType } from '@lockstep/engine-system/mount-plugin';
 import { findMountByPath, getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts, getNamespaceMounts, internalMountId } from '@lockstep/storage/mounts';
 import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
-import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
+import { findAliasByName, readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
+import { requireConfirmed } from '@lockstep/auth/identity/unconfirmed-logins';
 import { signLinks, verifyClaimLinks } from '@lockstep/auth/token/signed-links';
 import { findDeferral, getStandbyCheckKey } from '../../apply/job-delays.ts';
 import { findEngine } from '../../apply/mount-engines.ts';
@@ -22,7 +23,7 @@ import { requireStandby, type StandbyWaiter } from '../standby/await-standby.ts'
 import { listTimeGaps, sumTimeGaps } from '../../apply/cluster-time.ts';
 import { listSpiffeIdLinks, hasRefusedLink } from '../services/service-links.ts';
 import { type ConsumerSource, findSecretConsumers } from '../services/secret-consumers.ts';
-import { emptyValue } from '@lockstep/contract/state';
+import { emptyValue, type ReadableState } from '@lockstep/contract/state';
 import type { Call } from '@lockstep/contract/engine';
 import { findValidToken } from '../authorize/authenticate.ts';
 import { describeOrigin, hasSourceEnded } from '../sources/origin.ts';
@@ -87,6 +88,16 @@ export function createClusterView(
     findVersionedMount: (path) => findVersionedMount(runtime, scope, path),
     hasChildNamespace: (name) =>
       findChildIgnoringCase(runtime.state(clusterMounts.namespace), scope.id, name) !== undefined,
+    requireConfirmedLogin: (login) => {
+      const getStore = (namespace: NamespaceId): ReadableState =>
+        ignoreConflicts(runtime.state(getNamespaceMounts(namespace).identity), 'a confirmation is never withdrawn');
+      const id =
+        'entityId' in login
+          ? login.entityId
+          : findAliasByName(getStore(scope.id), { ...login, isGroupAlias: false })?.ownerId;
+      if (id === undefined) return;
+      for (const namespace of [...scope.ancestors, scope.id]) requireConfirmed(readEntity(getStore(namespace), id));
+    },
     findAncestorIdentity: (id) => {
       const stores = scope.ancestors.map((ancestor) =>
         ignoreConflicts(

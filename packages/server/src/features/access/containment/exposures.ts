@@ -26,6 +26,7 @@ import { getOwnerRecordPath, getServicePath, serviceRolePrefix } from '@lockstep
 import type { UseCaller } from '../../../apply/inventory/facts.generated.ts';
 import { useResolutionMs, useRetentionMs } from '../../../apply/inventory/limits.ts';
 import { findExposed, listUsedRoutes } from '../../../request/inventory/used-routes.ts';
+import { resolveKvPath } from '../../../request/routing/kv-path.ts';
 import { resolveMount } from '../../../request/routing/resolve-mount.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { findScope, getCallScope, isWithin, type Scope } from '../../../request/scope.ts';
@@ -53,16 +54,25 @@ export interface Exposed {
   /** The latest expiry of a credential, or infinity if it has none or it is unknown. */
   readonly validUntilMs: number;
   readonly rotation?: ExposedItem['rotation'];
+  /** The path at which the principal read a secret that has been moved since. */
+  readonly movedFrom?: string;
+  /** When the oldest version that the principal read at this path was written. 0 or undefined if that is unknown. */
+  readonly oldestWrittenMs?: number;
 }
 
-interface ListingTimes {
+interface ListingOptions {
   readonly flush: MemberFlush;
   /** The cluster time from which this cluster has refused the principal. */
   readonly blockedMs: number;
+  /** Selects the paths of the call's namespace that the lists and gaps may name. By default, they name any path. */
+  readonly includes?: (path: string) => boolean;
+  /** Lists a KV secret that the principal wrote like one that it read. */
+  readonly countsWrites?: boolean;
 }
 
-interface Listing extends CallerSearch, ListingTimes {
+interface Listing extends CallerSearch, ListingOptions {
   readonly runtime: Runtime;
+  readonly principals: ReadonlySet<string>;
   readonly linked: LinkedCallers;
   readonly carrier: ReadCarrier;
   readonly rows: Map<string, Exposed>;
@@ -92,7 +102,7 @@ export async function listExposures(
   runtime: Runtime,
   call: Call,
   containment: Containment,
-  times: ListingTimes,
+  options: ListingOptions,
 ): Promise<{ readonly exposed: readonly Exposed[]; readonly gaps: readonly string[] }> {
   const home = getCallScope(call);
   const gaps = new Set<string>();
@@ -106,35 +116,57 @@ export async function listExposures(
   const search = { runtime, home, containment, limit };
   const linked = await findLinkedCallers(search);
   const carrier = new ReadCarrier(runtime);
-  const listing: Listing = { ...search, ...times, linked, carrier, gaps, rows: new Map(), subjects: new Set() };
+  const principals = new Set(containment.principals);
+  const listing: Listing = {
+    ...search,
+    ...options,
+    principals,
+    linked,
+    carrier,
+    gaps,
+    rows: new Map(),
+    subjects: new Set(),
+  };
   if (!linked.isTraceable) gaps.add(gapTexts.untraceable);
   // The namespace's own callers come first, so that those of another tenant cannot use up the time.
   for await (const caller of limit(iterateCallers(runtime, home.id)))
     if (linked.includes(caller)) await addCaller(listing, caller);
+  // A selection has only paths of this namespace, and must not reveal the logins in others.
+  const canReach = ({ namespace }: UseCaller): boolean =>
+    options.includes === undefined || home.ancestors.includes(NamespaceId(namespace));
   for await (const caller of limit(iterateCallers(runtime)))
-    if (caller.namespace !== home.id && linked.includes(caller)) await addCaller(listing, caller);
+    if (caller.namespace !== home.id && canReach(caller) && linked.includes(caller)) await addCaller(listing, caller);
   if (listing.subjects.size > 0) await addOtherEntities(listing);
   return { exposed: [...listing.rows.values()], gaps: [...describeRecordGaps(listing), ...gaps] };
 }
 
 async function addCaller(listing: Listing, caller: UseCaller): Promise<void> {
-  const { runtime, home, containment, linked, gaps, limit } = listing;
+  const { runtime, home, principals, linked, gaps, limit } = listing;
   const scope = findScope(runtime, NamespaceId(caller.namespace));
   if (scope === undefined) return void gaps.add(gapTexts.deleted);
   if (!isWithin(scope, home.id)) return void gaps.add(gapTexts.outside);
   const isInLifetime = ({ lastMs }: Pick<Use, 'lastMs'>): boolean => lastMs + useResolutionMs > linked.fromMs;
   const entities = [caller.entityId, getLoginEntityId(caller)].map((id) => derivePrincipal(scope.id, 'entity', id));
-  const isOwn = [caller.login, ...entities].some((principal) => containment.principals.includes(principal));
+  const isOwn = [caller.login, ...entities].some((principal) => principals.has(principal));
   for await (const use of limit(iterateUsesOfCaller(runtime, caller))) {
     if (isOwn && use.capability === 'login' && use.subject !== '') listing.subjects.add(use.subject);
     if (!use.isMissing && isInLifetime(use)) {
-      addUse(listing, use);
-      await addCarriedReads(listing, use);
+      const counted = listing.countsWrites === true && isSecretWrite(runtime, use) ? toRead(use) : use;
+      addUse(listing, counted);
+      await addCarriedReads(listing, counted);
     }
   }
   for await (const use of limit(iterateDetachedUses(runtime, caller)))
     if (isInLifetime(use)) gaps.add(gapTexts.deleted);
 }
+
+function isSecretWrite(runtime: Runtime, { scope, path, capability }: Use): boolean {
+  if (capability !== 'create' && capability !== 'update' && capability !== 'patch') return false;
+  const { apiPath, secret } = resolveKvPath(runtime, scope, path);
+  return secret !== undefined && apiPath === path;
+}
+
+const toRead = (use: Use): Use => ({ ...use, capability: 'read' });
 
 /** Adds what a use leaves behind, by the declaration of its route. An undeclared route counts as a change. */
 function addUse(listing: Listing, use: Use): void {
@@ -148,16 +180,21 @@ function addUse(listing: Listing, use: Use): void {
       ? { kind: classifyChange(use), validUntilMs: Infinity }
       : describeExposure(listing, use, exposed);
   const path = use.isMerged ? `${use.path}*` : use.path;
-  if (details !== undefined) addRow(listing, { ...details, scope: use.scope, path, lastUsedMs: use.lastMs });
+  const { scope, lastMs: lastUsedMs, oldestWrittenMs } = use;
+  if (details !== undefined) addRow(listing, { ...details, scope, path, lastUsedMs, oldestWrittenMs });
 }
 
 /** Adds the secrets to which the values of a read were moved or copied. */
 async function addCarriedReads(listing: Listing, use: Use): Promise<void> {
   const { carrier, home, linked, gaps } = listing;
-  for (const { scope, path, lastMs } of await carrier.carry(use))
-    addRow(listing, { kind: 'secret', scope, path, lastUsedMs: lastMs, validUntilMs: Infinity });
+  for (const { scope, path, lastMs, carriedFrom } of await carrier.carry(use)) {
+    const origin = carriedFrom?.isMoved === true && { movedFrom: carriedFrom.path };
+    addRow(listing, { kind: 'secret', scope, path, lastUsedMs: lastMs, validUntilMs: Infinity, ...origin });
+  }
   const fromMs = Math.max(linked.fromMs, listing.flush.nowMs - useRetentionMs);
-  const untraced = (await carrier.listUntracedOnce(use)).filter(({ copiedMs }) => copiedMs >= fromMs);
+  const untraced = (await carrier.listUntracedOnce(use)).filter(
+    ({ path, copiedMs }) => copiedMs >= fromMs && isIncluded(listing, use.scope, path),
+  );
   if (untraced.length > 0) gaps.add(describeUntraced(untraced, use.scope.path.slice(home.path.length)));
 }
 
@@ -210,12 +247,20 @@ function getLoginEntityId({ role, entityId, linkedEntities, namespace }: UseCall
   return isService && last?.isHandedOver === false && last.namespace === namespace ? last.entityId : entityId;
 }
 
-function addRow({ rows, gaps }: Listing, row: Exposed): void {
+function isIncluded({ home, includes }: Listing, scope: Scope, path: string): boolean {
+  return includes === undefined || (scope.id === home.id && includes(path));
+}
+
+function addRow(listing: Listing, row: Exposed): void {
+  if (!isIncluded(listing, row.scope, row.path)) return;
+  const { rows, gaps } = listing;
   const key = `${row.scope.id} ${row.kind} ${row.path}`;
   if (!rows.has(key) && rows.size >= exposuresMax) return void gaps.add(gapTexts.full);
   const known = rows.get(key) ?? row;
   rows.set(key, {
+    ...known,
     ...row,
+    oldestWrittenMs: Math.min(known.oldestWrittenMs ?? 0, row.oldestWrittenMs ?? 0),
     lastUsedMs: Math.max(known.lastUsedMs, row.lastUsedMs),
     validUntilMs: Math.max(known.validUntilMs, row.validUntilMs),
   });

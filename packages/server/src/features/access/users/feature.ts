@@ -5,7 +5,7 @@
 //
 // Invariants:
 // - An invitation changes nothing until it is accepted. Its author must be allowed all of its writes, both when she
-//   invites and when it is accepted.
+//   invites and when it is accepted. For a team's invitation (`../team-people`), she must be allowed to add people.
 // - Accepting an invitation issues no token, so the next login passes every check.
 //
 // See also:

@@ -1,18 +1,20 @@
-// An invitation changes nothing until it is accepted. Its author must be allowed all of its writes at both times.
+// An invitation changes nothing until it is accepted. Its author must be allowed all of its writes at both times, or,
+// for the invitation of a team, be allowed to add people to that team.
 import { hash, timingSafeEqual } from 'node:crypto';
 import {
+  entityCodec,
   type Group,
   type IdentityFact,
   identityFacts,
+  type TeamOrigin,
   type UserInvitation,
 } from '@lockstep/auth/identity/facts.generated';
-import { findEntityByName, findGroupByName, listDirectGroups } from '@lockstep/auth/identity/read-identity';
+import { buildMembershipChange } from '@lockstep/auth/identity/membership-change';
+import { findGroupByName, listDirectGroups } from '@lockstep/auth/identity/read-identity';
 import { invitedFactVersion, readUserInvitation, userInvitationPrefix } from '@lockstep/auth/identity/user-invitations';
 import { validateChosenPassword } from '@lockstep/auth/roles/chosen-password';
-import { deriveLoginPathPrincipal, deriveLoginPrincipal } from '@lockstep/auth/token/links';
 import { getTokenLineage, type Token } from '@lockstep/auth/token/lookup';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
-import { shell } from '@lockstep/contract/command-line';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -25,9 +27,11 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { findValidTokenById, resolvePermissions } from '../../../request/authorize/authenticate.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
-import { requireUncontained } from '../containment/retire.ts';
+import { buildConfirmation } from './confirm-user.ts';
+import { requireFreeName } from './free-name.ts';
 import { invitationsPerPageMax } from './limits.ts';
 import { isReset, requireResettable, resetPassword } from './reset-password.ts';
+import { getAddPersonPath, validateTeamInvitation } from './team-invitations.ts';
 import { listIdentityPaths, openUser, requireAuthority, type UserRequests } from './user-requests.ts';
 
 /** Maximum lifetime of an invitation, because copies of it remain in chats and mailboxes. */
@@ -35,20 +39,20 @@ const invitationTtlSecondsMax = 604_800;
 /** Lifetime of an invited user's tokens, including renewals: one working day. */
 const userTokenTtl = '8h';
 
-type Terms = Pick<UserInvitation, 'name' | 'groups' | 'policies'>;
+type Terms = Pick<UserInvitation, 'name' | 'groups' | 'policies' | 'teamOrigin'>;
 
 /** Stores an invitation for a new user, which replaces a pending one for that name. `ttl` is in seconds. */
 export async function inviteUser(
   runtime: Runtime,
   call: Call,
-  { name, ttl, ...given }: Terms & { readonly ttl: number },
+  { name, ttl, ...given }: Omit<Terms, 'teamOrigin'> & { readonly ttl: number },
   members: HostInvitation['members'],
 ): Promise<Decision<IdentityFact>> {
   const { author, expiresMs } = requireAuthor(runtime, call, ttl);
   const policies = given.policies.map((policy) => parsePolicyName('policies', policy));
   if (policies.includes('root')) throw fieldError('policies', 'cannot have "root": no login gives a root token');
   const user = openUser(runtime, call, name, author);
-  const terms = { name, policies, groups: given.groups };
+  const terms = { name, policies, groups: given.groups, teamOrigin: undefined };
   const { joined, present } = await validateTerms(user, terms);
   const [unknown] = runtime.tokens.unknownPolicies(call.namespace.id, policies);
   if (unknown !== undefined)
@@ -61,6 +65,29 @@ export async function inviteUser(
   return storeInvitation(call, invitation, { ...granted, members });
 }
 
+/**
+ * Like {@link inviteUser}, on behalf of a team. `groups` are the team's. The author needs no policy for the user, and
+ * must not get any from the invitation.
+ */
+export async function inviteToTeam(
+  runtime: Runtime,
+  call: Call,
+  {
+    name,
+    groups,
+    ttl,
+    ...team
+  }: Pick<Terms, 'name' | 'groups'> & Pick<TeamOrigin, 'team' | 'leadsGroupId'> & { readonly ttl: number },
+  details: JsonObject,
+): Promise<Decision<IdentityFact>> {
+  const { author, expiresMs } = requireAuthor(runtime, call, ttl);
+  const user = openUser(runtime, call, name, author);
+  const isConfirmed = user.acl.allowsSudo(`sys/users/${name}/confirm`);
+  const terms = { name, groups, policies: [], teamOrigin: { ...team, inviterId: author.entityId, isConfirmed } };
+  await validateTerms(user, terms);
+  return storeInvitation(call, { ...terms, expiresMs, authorTokenId: author.id, userVersion: 0 }, details);
+}
+
 /** Like {@link inviteUser}, for an invitation that resets the password of an existing user. */
 export function inviteToReset(
   runtime: Runtime,
@@ -71,7 +98,7 @@ export function inviteToReset(
   const { author, expiresMs } = requireAuthor(runtime, call, ttl);
   const userVersion = requireResettable(openUser(runtime, call, name, author));
   const invitation = { name, groups: [], policies: [], expiresMs, authorTokenId: author.id, userVersion };
-  return storeInvitation(call, invitation, { members });
+  return storeInvitation(call, { ...invitation, teamOrigin: undefined }, { members });
 }
 
 /** Returns the caller's token, and the end of an invitation that it issues for `ttlSeconds`. */
@@ -128,7 +155,11 @@ export async function acceptInvitation(
   if (isReset(invitation)) await resetPassword(user, password);
   else joined = await createUser(user, invitation, password);
   return {
-    facts: [{ type: 'userInvitationRemoved', name }],
+    // Whoever had the password before a reset has lost it.
+    facts: [
+      { type: 'userInvitationRemoved', name },
+      ...(isReset(invitation) ? buildConfirmation(call, user.entity) : []),
+    ],
     parentFacts: await user.requests.finish(),
     reply: { data: { name, groups: joined.map((group) => group.name), policies: invitation.policies } },
   };
@@ -140,17 +171,14 @@ async function createUser(user: UserRequests, terms: Terms, password: string): P
   const { joined } = await validateTerms(user, terms).catch((cause: unknown) => {
     throw isRefusal(cause) ? createInvalidInvitationError() : cause;
   });
-  const entityId = user.entity?.id ?? (await createEntity(user));
+  const entityId = user.entity?.id ?? (await createEntity(user, terms.teamOrigin));
   // These fields grant nothing, so the author's policies need not allow them.
   const own = {
     token_max_ttl: userTokenTtl,
     ...(requests.call.factVersion >= invitedFactVersion && { invited: true }),
   };
   await requests.write(user.path, { ...buildUserBody(terms, password), ...own });
-  const memberships = joined.flatMap((group): readonly IdentityFact[] => [
-    { type: 'groupStored', ...group, revision: group.revision + 1, updatedMs: requests.call.now },
-    { type: 'membersChanged', groupId: group.id, added: [entityId], removed: [] },
-  ]);
+  const memberships = joined.flatMap((group) => buildMembershipChange(group, { added: [entityId] }, requests.call.now));
   for (const fact of memberships) requests.record(requests.call.mount.id, identityFacts.encode(fact));
   return joined;
 }
@@ -168,12 +196,18 @@ export async function listInvitations(runtime: Runtime, call: Call, page: PageRe
  * Returns the author's token, unless the invitation has ended. A rollback may have lost the record of its use.
  * A reset also ends with any change of its user, who may then be another person, or have a password that she knows.
  */
-function findAuthor(runtime: Runtime, call: Call, invitation: UserInvitation, password?: string): Token | undefined {
-  const { name, expiresMs, authorTokenId, userVersion } = invitation;
+export function findAuthor(
+  runtime: Runtime,
+  call: Call,
+  invitation: UserInvitation,
+  password?: string,
+): Token | undefined {
+  const { name, expiresMs, authorTokenId, userVersion, teamOrigin } = invitation;
   if (call.now >= expiresMs || wasWrittenBeforeRollback(call, userInvitationPrefix + name)) return undefined;
   const author = findValidTokenById(runtime, authorTokenId, call.now);
   const acl = author && resolvePermissions(runtime, author, getCallScope(call))?.acl;
-  const capabilities = acl?.capabilities(`sys/users/${name}/${isReset(invitation) ? 'reset' : 'invite'}`) ?? [];
+  const userPath = `sys/users/${name}/${isReset(invitation) ? 'reset' : 'invite'}`;
+  const capabilities = acl?.capabilities(teamOrigin === undefined ? userPath : getAddPersonPath(teamOrigin.team)) ?? [];
   if (!capabilities.some((one) => ['update', 'root'].includes(one))) return undefined;
   if (!isReset(invitation)) return author;
   try {
@@ -195,6 +229,8 @@ async function validateTerms(
   user: UserRequests,
   terms: Terms,
 ): Promise<{ readonly joined: readonly Group[]; readonly present: readonly Group[] }> {
+  if (terms.teamOrigin !== undefined)
+    return { joined: await validateTeamInvitation(user, terms.teamOrigin, terms.groups), present: [] };
   const { name, entity, requests } = user;
   const { state } = requests.call;
   requireAuthority(user, 'create', [user.path], buildUserBody(terms, '*'));
@@ -219,27 +255,23 @@ async function validateTerms(
   return { joined: [...joined.values()], present };
 }
 
-/**
- * Allows an existing entity only if it was prepared for this login: it has no other alias, and nobody has logged in.
- */
-async function requireFreeName({ name, path, mount, alias, entity, requests }: UserRequests): Promise<void> {
-  const principals = [deriveLoginPrincipal(mount, name), deriveLoginPathPrincipal(mount, name)];
-  requireUncontained(requests.runtime, `user "${name}"`, principals);
-  // Each login stores the username in its alias's metadata.
-  const isUsed =
-    entity !== undefined && (entity.isDisabled || entity.aliasIds.length > 1 || alias?.metadata.length !== 0);
-  if (isUsed || (await requests.read(path)) !== undefined)
-    throw createConflict(
-      `the name "${name}" is in use; choose another, or for a forgotten password, run ${shell`lockstep user reset ${name}`}`,
-    );
-  if (entity === undefined && findEntityByName(requests.call.state, name) !== undefined)
-    throw createConflict(`the entity "${name}" exists without this login; choose another name, or delete the entity`);
-}
-
-async function createEntity({ name, mount, requests }: UserRequests): Promise<string> {
+async function createEntity(
+  { name, mount, requests }: UserRequests,
+  teamOrigin: TeamOrigin | undefined,
+): Promise<string> {
   const { id } = await requests.write(`identity/entity/name/${name}`, {});
   assert(typeof id === 'string', 'an entity was created');
-  await requests.write('identity/entity-alias', { name, canonical_id: id, mount_accessor: mount.accessor });
+  const { id: aliasId } = await requests.write('identity/entity-alias', {
+    name,
+    canonical_id: id,
+    mount_accessor: mount.accessor,
+  });
+  if (teamOrigin === undefined) return id;
+  assert(typeof aliasId === 'string', 'an alias was created');
+  // No route sets the origin.
+  const { now, mount: store } = requests.call;
+  const entity = { ...entityCodec.initial, id, name, createdMs: now, updatedMs: now, aliasIds: [aliasId] };
+  requests.record(store.id, identityFacts.encode({ type: 'entityStored', ...entity, teamOrigin }));
   return id;
 }
 

@@ -11,11 +11,10 @@ import type { ConsensusNode } from '@lockstep/core/node';
 import { listInvitationMembers } from '../../../request/proven-members.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { acceptInvitation, inviteToReset, inviteUser, listInvitations } from './invitations.ts';
-import { invitationsPerPageMax } from './limits.ts';
+import { confirmUser } from './confirm-user.ts';
+import { invitationsPerPageMax, invitationTtlSecondsDefault } from './limits.ts';
 import { removeUser } from './remove-user.ts';
 
-/** Default lifetime of an invitation, which lets a colleague accept it on the next day. */
-const invitationTtlSecondsDefault = 86_400;
 /** Maximum groups, and maximum policies, in an invitation. Each needs a check of the author's policies. */
 const invitationGrantsMax = 32;
 
@@ -46,7 +45,7 @@ const acceptFields = {
 export function createUserRoutes(runtime: Runtime, consensus: Pick<ConsensusNode, 'status' | 'problems'>): Engine {
   return defineRoutes<IdentityFact>({
     kind: 'users',
-    description: 'invitations, password resets and removal of users',
+    description: 'invitations, password resets, confirmation and removal of users',
     facts: identityFacts,
     standby: { publicRevocations: ['users/*/accept'] },
     plainAuditFields: ['name', 'groups', 'policies', 'expire_time'],
@@ -85,6 +84,16 @@ export function createUserRoutes(runtime: Runtime, consensus: Pick<ConsensusNode
         isPublic: true,
         provesCredential: true,
         handle: (call, fields) => acceptInvitation(runtime, call, fields),
+      }),
+      route.reviewed({
+        operation: 'write',
+        path: 'users/:name/confirm',
+        summary:
+          "Confirm who holds a login that a team's lead has invited, so that it can get other groups and policies",
+        fields: { name },
+        needsSudo: true,
+        rejectsUnknownFields: true,
+        handle: (call, fields) => confirmUser(call, fields.name),
       }),
       route.reviewed({
         operation: 'write',

@@ -111,6 +111,7 @@ export function buildIdentity(
       isDisabled: false,
       mergedIds: [],
       accessGrantIds: [],
+      teamOrigin: undefined,
       aliasIds: [],
       ...times,
     },

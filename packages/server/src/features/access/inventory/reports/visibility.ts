@@ -1,17 +1,21 @@
 // A client without `sudo` sees the paths, entities, groups, roles and policies that it can read, and no credentials. A
 // hidden object is in no total, and gives the same error as a missing one. A step is shown only if its request and both
-// of its principals are.
+// of its principals are. Someone in a team also sees its people and machines (`team-visibility.ts`).
 import type { ObjectReference } from '@lockstep/reports/access-reports';
 import type { Call, Capability } from '@lockstep/contract/engine';
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
-import type { Acl } from '@lockstep/policy/acl';
 import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { findValidToken, resolveCurrentPermissions } from '../../../../request/authorize/authenticate.ts';
+import {
+  findValidToken,
+  type Permissions,
+  resolveCurrentPermissions,
+} from '../../../../request/authorize/authenticate.ts';
 import type { Authorizer } from '../../../../request/runtime-interfaces.ts';
 import { canonicalizePath } from '../../../../request/routing/canonicalize.ts';
 import { isWithin, listEnclosingTenants, readScope, type Scope } from '../../../../request/scope.ts';
+import { TeamVisibility } from './team-visibility.ts';
 
 /**
  * Decides what the client of a report may learn. `sudo` on the report's route in a namespace reveals that namespace and
@@ -20,7 +24,8 @@ import { isWithin, listEnclosingTenants, readScope, type Scope } from '../../../
 export class Visibility {
   readonly #runtime: Authorizer;
   readonly #call: Call;
-  readonly #acls = new Map<NamespaceId, Acl | undefined>();
+  readonly #permissions = new Map<NamespaceId, Permissions | undefined>();
+  readonly #teams = new Map<NamespaceId, TeamVisibility>();
   /** The outermost namespace in which the client has `sudo` on the route. */
   readonly #sudoNamespace: NamespaceId | undefined;
 
@@ -83,25 +88,36 @@ export class Visibility {
       kind === 'token' || kind === 'secret-id'
         ? this.showsAll(scope)
         : [path, ...namedAt].some((one) => this.showsPath(scope, one)) ||
-          ((kind === 'entity' || kind === 'group') && this.showsPath(scope, `identity/${kind}/name/${name}`));
+          ((kind === 'entity' || kind === 'group') && this.showsPath(scope, `identity/${kind}/name/${name}`)) ||
+          this.#getTeams(scope).shows({ kind, name, path });
     return isShown ? { kind, namespace: scope.path, name, path } : null;
   }
 
   /** Reports whether the client's own policies give it a capability. */
   #allows(scope: Scope, path: string, capability: Capability): boolean {
-    if (!this.#acls.has(scope.id)) this.#acls.set(scope.id, this.#resolveAcl(scope));
-    const acl = this.#acls.get(scope.id);
+    const acl = this.#getPermissions(scope)?.acl;
     const isGranted = (name: string): boolean => name === capability || name === 'root';
     // This check avoids the route lookup for most paths.
     if (acl?.capabilities(path).some(isGranted) !== true) return false;
     return getEffectiveCapabilities(acl, canonicalizePath(this.#runtime, scope, path)).some(isGranted);
   }
 
-  #resolveAcl(scope: Scope): Acl | undefined {
+  #getTeams(scope: Scope): TeamVisibility {
+    return this.#teams.getOrInsertComputed(
+      scope.id,
+      () => new TeamVisibility(this.#runtime, scope, this.#getPermissions(scope)),
+    );
+  }
+
+  #getPermissions(scope: Scope): Permissions | undefined {
+    return this.#permissions.getOrInsertComputed(scope.id, () => this.#resolvePermissions(scope));
+  }
+
+  #resolvePermissions(scope: Scope): Permissions | undefined {
     const namespaces = this.#runtime.state(clusterMounts.namespace);
     if (listEnclosingTenants(scope).some((id) => readNamespace(namespaces, id)?.lock !== undefined)) return undefined;
     const { presentedToken, now } = this.#call;
     const token = presentedToken && findValidToken(this.#runtime, presentedToken, now);
-    return token && resolveCurrentPermissions(this.#runtime, token, scope, now)?.acl;
+    return token && resolveCurrentPermissions(this.#runtime, token, scope, now);
   }
 }

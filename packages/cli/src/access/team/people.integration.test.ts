@@ -1,0 +1,75 @@
+import { mkdtempSync } from 'node:fs';
+import { join } from 'node:path';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import { afterAll, expect, test } from 'vitest';
+import { createTerminal, runCli } from '../../program/run-cli.fixture.ts';
+
+const node = await startTestNode();
+afterAll(() => node.close());
+
+/** Returns a function that runs commands in a new home folder. With `answers`, it has a terminal. */
+function createShell(environment: { readonly [name: string]: string } = {}) {
+  const terminal = createTerminal(mkdtempSync(join(node.folder, 'home-')), environment);
+  return (line: string, ...answers: string[]) => {
+    const prompt = answers.length === 0 ? undefined : async () => answers.shift() ?? '';
+    return runCli(line, { ...terminal, prompt, promptHidden: prompt });
+  };
+}
+const root = createShell({ LOCKSTEP_ADDR: node.http, LOCKSTEP_TOKEN: node.rootToken });
+const ann = createShell({ LOCKSTEP_ADDR: node.http });
+
+test('a token without an entity names the founder, who becomes an administrator and the lead', async () => {
+  expect((await root('team create shop', 'ann', 'short', 'short')).err).toContain('at least 8');
+  expect(await root('read sys/teams/shop')).toMatchObject({ code: 2 });
+  const { out } = await root('team create shop', 'Ann', 'chosen-by-ann', 'chosen-by-ann');
+  const [login = ''] = /login -method.*/.exec(out) ?? [];
+  expect(await ann(`${login} password=chosen-by-ann`)).toMatchObject({ code: 0 });
+  expect(JSON.parse((await ann('token lookup --format=json')).out).data).toMatchObject({
+    policies: ['admin', 'default'],
+    identity_policies: expect.arrayContaining(['team/shop-leads']),
+  });
+  expect((await root('team create shop', 'bob')).err).toContain('already exists');
+  expect((await ann('team create mail --lead=bob')).err).toContain('--lead does not apply');
+});
+
+test('a script names an existing lead, or none', async () => {
+  expect((await root('team create mail --lead=ann password=replaced-one')).err).toContain('already has a login');
+  expect((await root('team create mail --lead=ann')).out).toContain('ann is the lead');
+  expect(await root('team create ads')).toMatchObject({ code: 0, err: expect.stringContaining('no lead') });
+});
+
+test('a token that is not of lockstep up cannot choose an entity', async () => {
+  const { out: id } = await root('read --field=id identity/entity/name/ann');
+  const { err } = await root(`write auth/token/create-orphan entity_id=${id.trim()}`);
+  expect(err).toContain('needs sudo, and a token of lockstep up');
+});
+
+test('a colleague joins with an invitation, and her departure lists what to replace and review', async () => {
+  const mia = createShell();
+  const invited = await ann('team add shop mia');
+  expect(invited.err).toContain('mia will be a member of shop');
+  expect(await mia(`login ${invited.out.trim()} password=chosen-by-mia`)).toMatchObject({ code: 0 });
+  expect((await ann('team add shop mia')).out).toBe('mia is already a member of shop.\n');
+  for (const environment of ['staging', 'production'])
+    await ann(`kv put secret/shop/${environment}/orders SEARCH_URL=https://search.example.com/key`);
+  expect(await mia('kv get secret/shop/staging/orders')).toMatchObject({ code: 0 });
+  expect(await mia('host invite --group shop-staging test-1')).toMatchObject({ code: 0 });
+  await ann('kv get secret/shop/staging/orders');
+  await mia('kv patch secret/shop/staging/orders MORE=1');
+  expect((await mia('access outdated secret/shop/staging/orders')).out).toMatch(/\bann\b/);
+  expect((await ann('team remove shop mia')).out).toBe(
+    `Removed mia from shop. Deleted the login.
+Replace  secret/shop/staging/orders
+         secret/shop/production/orders#SEARCH_URL (a copy)
+Review   host test-1, which mia invited
+`,
+  );
+  expect(await mia('token lookup')).toMatchObject({ code: 2 });
+  expect((await ann('team remove shop mia')).err).toContain('nobody named "mia"');
+});
+
+test('withdraws an invitation', async () => {
+  const { out } = await ann('team add shop deploy --env production');
+  expect((await ann('team remove shop deploy')).out).toBe('Withdrew the invitation of deploy.\n');
+  expect((await createShell()(`login ${out.trim()} password=chosen-one`)).err).toContain('withdrawn');
+});

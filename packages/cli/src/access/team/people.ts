@@ -1,0 +1,126 @@
+import { shell } from '@lockstep/contract/command-line';
+import type { AddedPerson, RemovedPerson } from '@lockstep/reports/team-people';
+import { getTeamPath } from '@lockstep/service/team-names';
+import { type Command, Option } from 'commander';
+import { command, type CommandSession, type SessionFactory } from '../../program/command.ts';
+import { CliError } from '../../program/failure.ts';
+import { formatJson, formatPrintable } from '../../program/output.ts';
+import { requestInvitation } from '../../workloads/host/invitation.ts';
+import { decodeReport } from '../reports/read-report.ts';
+import { type Invitation, printInvitation, withInvitationOptions } from '../user/user.ts';
+import { formatExposures, readExposures } from './exposures.ts';
+import { parseTeamName } from './team-name.ts';
+
+interface PersonOptions {
+  readonly lead?: boolean;
+  readonly env?: string;
+  readonly group?: boolean;
+  readonly authMount?: string;
+  readonly invitedBy?: string;
+  readonly ttl?: string;
+  readonly userAddress?: readonly string[];
+}
+
+/** Builds `lockstep team add`. */
+export function buildAddCommand(connect: SessionFactory): Command {
+  const add = command('add', 'add a person to a team, and print an invitation if she has no login', [
+    'lockstep team add shop mia',
+    'lockstep team add shop ann --lead',
+    'lockstep team add shop deploy --env production',
+    'lockstep team add shop engineering --group',
+  ])
+    .addOption(new Option('--lead', 'make her a lead').conflicts('env'))
+    .option('--env <name>', 'admit her to only this protected environment, such as for a pipeline')
+    .option('--invited-by <team>', "confirm that the right person holds a login that this other team's lead invited");
+  return withInvitationOptions(withPersonArguments(add)).action(
+    (team: string, name: string, options: PersonOptions, cmd: Command) =>
+      addPerson(connect(cmd), parseTeamName(team), name, options),
+  );
+}
+
+/** Builds `lockstep team remove`. */
+export function buildRemoveCommand(connect: SessionFactory): Command {
+  const remove = command('remove', "end a person's access to a team, and list what to replace and review", [
+    'lockstep team remove shop mia',
+    'lockstep team remove shop ann --lead',
+  ])
+    .addOption(new Option('--lead', 'only make a lead an ordinary member').conflicts('env'))
+    .option('--env <name>', 'only end her admission to this environment');
+  return withPersonArguments(remove).action((team: string, name: string, options: PersonOptions, cmd: Command) =>
+    removePerson(connect(cmd), parseTeamName(team), name, options),
+  );
+}
+
+function withPersonArguments(base: Command): Command {
+  return base
+    .argument('<team>', 'the team')
+    .argument('<name>', 'the username, which may be a mail address')
+    .addOption(new Option('--group', 'take the name as that of an external group').conflicts('authMount'))
+    .option('--auth-mount <path>', 'take the name as that of a login at this auth method, such as oidc');
+}
+
+const toFields = (name: string, { lead, env, group, authMount }: PersonOptions) => ({
+  name,
+  lead,
+  environment: env,
+  group,
+  auth_mount: authMount,
+});
+
+async function addPerson(session: CommandSession, team: string, name: string, options: PersonOptions): Promise<void> {
+  const { format, terminal } = session;
+  const fields = { ...toFields(name, options), invited_by: options.invitedBy, ttl: options.ttl };
+  const path = `${getTeamPath(team)}/people/add`;
+  const issued = await requestInvitation<AddedPerson & Invitation>(session, path, fields, options.userAddress);
+  const { state } = issued.response;
+  const role =
+    options.env === undefined ? `a ${options.lead === true ? 'lead' : 'member'} of` : `admitted to ${options.env} of`;
+  if (state === 'invited') return printInvitation(session, issued, `With it, ${name} will be ${role} ${team}.`);
+  if (format === 'json') return terminal.print(formatJson({ name, state }));
+  terminal.print(`${formatPrintable(name)} is ${state === 'added' ? 'now' : 'already'} ${role} ${team}.\n`);
+}
+
+async function removePerson(
+  session: CommandSession,
+  team: string,
+  name: string,
+  options: PersonOptions,
+): Promise<void> {
+  const { format, terminal } = session;
+  const api = session.api.forLookup();
+  const response = await api.call('write', `${getTeamPath(team)}/people/remove`, toFields(name, options));
+  const removed = decodeReport<RemovedPerson>(response);
+  const { id, environments } = removed;
+  if (format !== 'json') terminal.print(describeRemoval(team, removed, options));
+  for (const warning of response.warnings ?? []) terminal.printError(`WARNING! ${formatPrintable(warning)}\n`);
+  const hasLostAccess = id !== '' && (options.lead !== true || environments.length > 0);
+  const exposures = hasLostAccess
+    ? await readExposures(api, team, { id, environments }).catch((error: unknown) => {
+        if (!(error instanceof CliError)) throw error;
+        const retry = shell`lockstep read ${getTeamPath(team)}/people/exposures id=${id}`;
+        throw new CliError(
+          error.exitCode,
+          error.message,
+          `The removal is done. For its lists, a lead can run: ${retry}`,
+        );
+      })
+    : undefined;
+  if (format === 'json') return terminal.print(formatJson({ ...removed, ...exposures }));
+  if (exposures !== undefined)
+    terminal.print(formatExposures(exposures, options.group === true ? 'its members' : name));
+}
+
+function describeRemoval(team: string, removed: RemovedPerson, { lead, env }: PersonOptions): string {
+  const name = formatPrintable(removed.name);
+  if (removed.id === '') return `Withdrew the invitation of ${name}.\n`;
+  const place = lead === true ? `the leads of ${team}` : [env ?? [], team].flat().join(' of ');
+  const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? '' : 's'}`;
+  const sentences = [
+    removed.groups.length > 0 ? `Removed ${name} from ${place}.` : `${name} is not listed in ${place}.`,
+    removed.ended_requests > 0 && `Ended ${count(removed.ended_requests, 'request')} for temporary access.`,
+    removed.revoked_leases > 0 && `Revoking ${count(removed.revoked_leases, 'lease')}.`,
+    removed.ended_invitations.length > 0 && `Withdrew the invitations of ${removed.ended_invitations.join(', ')}.`,
+    removed.is_login_deleted && 'Deleted the login.',
+  ];
+  return `${sentences.filter((sentence) => sentence !== false).join(' ')}\n`;
+}

@@ -1,0 +1,3 @@
+/** The text of the policy `admin`, which allows everything. */
+export const administratorPolicy =
+  'path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "scan", "sudo"] }';

@@ -1,0 +1,152 @@
+import type { Entity, Group, IdentityFact } from '@lockstep/auth/identity/facts.generated';
+import { effectiveGroupsPerEntityMax, groupsPerMemberMax } from '@lockstep/auth/identity/limits';
+import { buildMembershipChange } from '@lockstep/auth/identity/membership-change';
+import {
+  findAliasByName,
+  listDirectGroups,
+  readStoredGroupIds,
+  resolveDescendantGroups,
+} from '@lockstep/auth/identity/read-identity';
+import { describeUnconfirmed } from '@lockstep/auth/identity/unconfirmed-logins';
+import { readUserInvitation } from '@lockstep/auth/identity/user-invitations';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
+import { usernamePattern, usernameRule } from '@lockstep/contract/username';
+import type { HostInvitation } from '@lockstep/reports/service-reports';
+import type { AddedPerson } from '@lockstep/reports/team-people';
+import { isEntityContained } from '../../../background/credential-holder.ts';
+import { getScanState } from '../../../background/credential-scans.ts';
+import { findTarget, NestedRequests } from '../../../request/nested-requests.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
+import { getCallScope } from '../../../request/scope.ts';
+import { findMachine } from '../inventory/find-machine.ts';
+import { findAuthor, inviteToTeam } from '../users/invitations.ts';
+import { listEntitiesNamed, requireAtMostOne, requireExternalGroup } from './find-person.ts';
+import { invitationsPerTeamMax, peoplePerGroupMax } from './limits.ts';
+import { listDirectMemberIds, listTeamInvitations } from './list-people.ts';
+import { type PersonSelector, selectGroup, type TeamGroups } from './team-groups.ts';
+
+export interface AddRequest extends PersonSelector {
+  /** The other team whose lead has invited the person, or empty. */
+  readonly invited_by: string;
+  /** The lifetime of an invitation, in seconds. */
+  readonly ttl: number;
+  readonly members: HostInvitation['members'];
+}
+
+/** Adds a person or an external group to one of a team's groups. Invites the person if nobody has the name. */
+export async function addPerson(
+  runtime: Runtime,
+  call: Call,
+  team: TeamGroups,
+  request: AddRequest,
+): Promise<Decision<IdentityFact>> {
+  const { name, auth_mount: mount } = request;
+  const scope = getCallScope(call);
+  const group = selectGroup(team, request) ?? team.members;
+  if (team.environments.some(({ isOpen, group: { id } }) => isOpen && id === group.id))
+    throw fieldError('environment', 'must be protected, because every member has the open environments');
+  if ((await listDirectMemberIds(getScanState(runtime, call.mount.id), group)).length >= peoplePerGroupMax)
+    throw createRefusal(`"${group.name}" has ${peoplePerGroupMax} members, which is the maximum; remove one first`);
+  if (request.group) return join(call, name, requireExternalGroup(call, name).id, group);
+
+  // Anyone may be able to choose a name at another mount, so such a login counts only if the lead names its mount.
+  const mounts = mount === '' ? { includes: (one: string) => one === 'userpass' } : { only: mount };
+  const entity = requireAtMostOne(name, listEntitiesNamed(runtime, scope, name, mounts));
+  const requests = new NestedRequests(runtime, call);
+  const login = await findUserpassLogin(requests, name);
+  if (entity !== undefined) {
+    const isPrepared = login?.exists === false && login.ownerId === entity.id && entity.aliasIds.length === 1;
+    if (isPrepared)
+      throw createRefusal(`the name "${name}" is prepared for someone; only lockstep user invite can invite it`);
+    requireAddable(runtime, call, team, { entity, request });
+    return join(call, name, entity.id, group);
+  }
+  if (mount !== '')
+    throw new LockstepError('not-found', `nobody has logged in as "${name}" at that mount; ask her to log in once`);
+  if (login?.exists !== true) return await invite(runtime, call, team, { ...request, joined: group });
+
+  // The user has never logged in. Her first login would create the same entity.
+  const alias = { name: name.toLowerCase(), mount_accessor: login.accessor };
+  const { canonical_id: entityId } = await requests.write('identity/entity-alias', alias);
+  assert(typeof entityId === 'string', 'an entity was created');
+  return { ...join(call, name, entityId, group), parentFacts: await requests.finish() };
+}
+
+/** Returns undefined if the name cannot be that of a user. */
+async function findUserpassLogin(
+  requests: NestedRequests,
+  name: string,
+): Promise<{ readonly accessor: string; readonly exists: boolean; readonly ownerId: string | undefined } | undefined> {
+  const { runtime, scope, call } = requests;
+  const path = `auth/userpass/users/${name.toLowerCase()}`;
+  const accessor = usernamePattern.test(name)
+    ? findTarget(runtime, scope, 'read', path)?.mount.view.accessor
+    : undefined;
+  if (accessor === undefined) return undefined;
+  const alias = findAliasByName(call.state, { mountAccessor: accessor, name, isGroupAlias: false });
+  return { accessor, exists: (await requests.read(path)) !== undefined, ownerId: alias?.ownerId };
+}
+
+function requireAddable(
+  runtime: Runtime,
+  call: Call,
+  team: TeamGroups,
+  { entity, request }: { readonly entity: Entity; readonly request: AddRequest },
+): void {
+  if (entity.isDisabled || isEntityContained(runtime, getCallScope(call), entity.id))
+    throw createRefusal(`"${request.name}" is contained or disabled; ask an administrator`);
+  // It may be another team's, which could no longer change a service whose entity is in a group.
+  const machine = findMachine(call.state, entity);
+  if (machine !== undefined)
+    throw createRefusal(`"${request.name}" is a ${machine.kind}, which gets its secrets from a service's definition`);
+  const origin = entity.teamOrigin;
+  if (origin === undefined || origin.isConfirmed || origin.leadsGroupId === team.leads.id) return;
+  const isInTeam = readStoredGroupIds(call.state, entity.id).some((id) => team.all.some((group) => group.id === id));
+  if (!isInTeam && request.invited_by !== origin.team)
+    throw createRefusal(
+      `${describeUnconfirmed(entity)}; ask the person whether she chose its password, and then pass --invited-by=${origin.team}`,
+    );
+}
+
+function join(call: Call, name: string, memberId: string, group: Group): Decision<IdentityFact> {
+  const direct = listDirectGroups(call.state, memberId);
+  if (direct.some(({ id }) => id === group.id))
+    return { reply: { data: { name, state: 'unchanged' } satisfies AddedPerson } };
+  const gained = resolveDescendantGroups(call.state, [group.id]).groups;
+  if (gained.some(({ id }) => id === memberId))
+    throw createRefusal(`"${group.name}" is a member of "${name}", so it cannot also contain that group`);
+  // An entity in too many groups is denied every request. Half of the limit is left for groups that others add.
+  const held = resolveDescendantGroups(call.state, [memberId]).groups;
+  if (direct.length >= groupsPerMemberMax || held.length + gained.length >= effectiveGroupsPerEntityMax / 2)
+    throw createRefusal(`"${name}" is in too many groups to join another team`);
+  return {
+    facts: buildMembershipChange(group, { added: [memberId] }, call.now),
+    reply: { data: { name, state: 'added' } satisfies AddedPerson },
+  };
+}
+
+async function invite(
+  runtime: Runtime,
+  call: Call,
+  team: TeamGroups,
+  { joined, ttl, members, ...request }: AddRequest & { readonly joined: Group },
+): Promise<Decision<IdentityFact>> {
+  if (!usernamePattern.test(request.name)) throw fieldError('name', usernameRule);
+  const name = request.name.toLowerCase();
+  const stored = readUserInvitation(call.state, name);
+  const pending = stored !== undefined && findAuthor(runtime, call, stored) !== undefined ? stored : undefined;
+  if (pending !== undefined && pending.teamOrigin?.leadsGroupId !== team.leads.id)
+    throw createRefusal(`someone else has invited "${name}"; add her after she has accepted that invitation`);
+  if (stored === undefined && (await listTeamInvitations(runtime, call, team)).length >= invitationsPerTeamMax)
+    throw createRefusal(
+      `the team has ${invitationsPerTeamMax} pending invitations, which is the maximum; withdraw one with lockstep team remove`,
+    );
+  // The new invitation replaces the pending one, and adding a person takes no role from her.
+  const groups = team.all.filter((one) => one.id === joined.id || pending?.groups.includes(one.name));
+  const terms = { name, groups: groups.map((one) => one.name), ttl, team: team.name, leadsGroupId: team.leads.id };
+  return await inviteToTeam(runtime, call, terms, { name, state: 'invited', members } satisfies AddedPerson &
+    Pick<HostInvitation, 'members'>);
+}
+
+const createRefusal = (message: string): LockstepError => new LockstepError('failed-precondition', message);
