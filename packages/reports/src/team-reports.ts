@@ -34,13 +34,9 @@ export type TeamList = {
 /** An entity, group, role or token that can read an environment's secrets through other policies than the team's. */
 export type OtherReader = { readonly kind: string; readonly name: string; readonly policies: readonly string[] };
 
-/** A secret that members have read with temporary access, or while its environment was open. */
-export type MemberRead = { readonly path: string; readonly members: readonly string[] };
-
 export type EnvironmentReaders = {
   readonly other_readers: readonly OtherReader[];
-  readonly member_reads: readonly MemberRead[];
-  /** True if a list exceeds its limit, and so lacks entries. */
+  /** True if the list exceeds its limit, and so lacks entries. */
   readonly is_truncated: boolean;
 };
 

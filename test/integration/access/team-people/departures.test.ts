@@ -126,7 +126,13 @@ test('protecting an open environment lists what members have read there, and the
   for (const path of ['demo/read', 'dev/read']) await member.read(`secret/data/shop/${path}`);
   await member.write('sys/hosts/groups/shop-demo-eu/invite', { name: 'demo-1' });
   await member.write('sys/hosts/groups/shop-dev/invite', { name: 'dev-1' });
+  await writeLeasingRole(admin, 'shop-demo');
+  await member.write('pki/issue/shop-demo', { common_name: 'a' });
   await lead.write('sys/teams/shop', { environments: { ...environments, demo: {} } });
+  await waitUntil(
+    async () => (await admin.status('LIST', 'sys/leases/lookup/pki/issue/shop-demo')) === 404,
+    'the revocation',
+  );
   const { replace, review } = await lead.read<TeamExposures>('sys/teams/shop/people/exposures?environments=demo');
   expect(listNames([...replace, ...review])).toEqual(['secret secret/shop/demo/read', 'host demo-1']);
 });

@@ -212,7 +212,9 @@ test('reports what members read before a protection, and who else can read', asy
   expect(await shop.member.status('GET', 'secret/data/shop/staging/read')).toBe(403);
   const { environments } = (await shop.lead.read('sys/teams/shop/readers')) as TeamReaders;
   expect(Object.keys(environments)).toEqual(['staging', 'production']);
-  expect(environments['staging']?.member_reads).toEqual([{ path: 'secret/shop/staging/read', members: ['mia'] }]);
+  expect(await shop.lead.read('sys/teams/shop/people/exposures?environments=staging')).toMatchObject({
+    replace: [{ name: 'secret/shop/staging/read' }],
+  });
   expect(environments['staging']?.other_readers).toContainEqual({
     kind: 'entity',
     name: 'dev',

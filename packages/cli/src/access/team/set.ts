@@ -8,7 +8,7 @@ import { collectRepeatedOption } from '../../program/option-values.ts';
 import { formatJson } from '../../program/output.ts';
 import { decodeReport } from '../reports/read-report.ts';
 import { editEnvironment, type EnvironmentOptions } from './edit-environment.ts';
-import { formatProtection, readProtection } from './protection.ts';
+import { describeProtection } from './protection.ts';
 import { parseTeamName } from './team-name.ts';
 
 interface SetOptions extends EnvironmentOptions {
@@ -102,6 +102,6 @@ async function setEnvironment(
     terminal.print(`Success! Deleted ${name}. Its secrets remain, for administrators.\n`);
   else terminal.print(`Success! ${name} is ${settings['open'] === true ? 'open to every member' : 'protected'}.\n`);
   if (old?.open !== true || options.protect !== true) return;
-  const text = formatProtection(await readProtection(api, { team, environment }));
+  const text = await describeProtection(api, { team, environment });
   (format === 'json' ? terminal.printError : terminal.print)(text);
 }

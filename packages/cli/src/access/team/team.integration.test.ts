@@ -109,8 +109,8 @@ test('adds, changes and deletes an environment', async () => {
 test('lists what members have read, and the hosts, when it protects an environment', async () => {
   await member.run('kv get secret/shop/staging/orders');
   const output = await lead.run('team set shop staging --protect');
-  expect(output).toContain('Replace  secret/shop/staging/orders, which mia read');
-  expect(output).toContain('Review   host web-1');
+  expect(output).toContain('secret/shop/staging/orders\n');
+  expect(output).toContain('Review   host web-1, which a member invited');
   await lead.run('team set shop staging --open');
 });
 
