@@ -217,7 +217,7 @@ test('access lists copies, and access outdated fails without waiting while an ol
 });
 
 test("a team's lead promotes a field, and a member compares only what she may read", async () => {
-  const { admin, lead, member } = await createShop(root, 'teams');
+  const { admin, lead, member } = await createShop(node, 'teams');
   const inTeam = (line: string, { token }: typeof lead) => lockstep(`${line} --namespace=teams`, token);
   const paths = 'secret/shop/staging/orders secret/shop/production/orders';
   await member.write('secret/data/shop/staging/orders', { data: { SEARCH_URL: 'https://search.example.com' } });
