@@ -10,6 +10,7 @@ import type { ProposeOptions, ProposeOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { ProposeResult } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
+import { CommitDelay } from './commit-delay.ts';
 
 /**
  * Maximum size of a Raft log entry before encryption. An entry of this size fits in one network frame and syncs to disk
@@ -61,10 +62,12 @@ export interface ProposalQueueOptions {
 
 /**
  * Queues transactions and sends them directly to the leader. In each loop iteration, the leader combines its queued
- * transactions into one log entry. The outcome `refused` guarantees that a transaction was not appended.
+ * transactions into one log entry, unless it waits for more (`CommitDelay`). The outcome `refused` guarantees that a
+ * transaction was not appended.
  */
 export class ProposalQueue {
   readonly #options: ProposalQueueOptions;
+  readonly #delay: CommitDelay;
   #waiting: QueuedProposal[] = [];
   #waitingCount = 0;
   #waitingBytes = 0;
@@ -91,6 +94,7 @@ export class ProposalQueue {
   constructor(options: ProposalQueueOptions, firstId: number) {
     this.#options = options;
     this.#nextId = firstId;
+    this.#delay = new CommitDelay(options.clock, options.wake);
   }
 
   get waitingCount(): number {
@@ -178,10 +182,12 @@ export class ProposalQueue {
 
   /** Appends queued transactions or forwards them to the leader. Called in every loop iteration. */
   drain(): void {
+    const { core, disk, machine, leadership, id } = this.#options;
+    if (leadership.isLeader()) this.#delay.observeCommit(core.commit);
+    else this.#delay.reset();
     if (this.#waiting.length === 0) return;
     this.#refuseMisdirected();
     if (this.#waiting.length === 0) return;
-    const { core, disk, machine, leadership, id } = this.#options;
     if (leadership.isLeader()) {
       if (disk.isExhausted) return this.#refuseAll('disk-full');
       // Append nothing while the disk is stalled, because new entries would only wait behind the stalled write.
@@ -212,6 +218,7 @@ export class ProposalQueue {
 
   close(): void {
     this.#isClosed = true;
+    this.#delay.reset();
     this.#refuseAll('no-leader');
     for (const id of this.#forwarded.keys()) this.#failAsUnknown(id);
   }
@@ -220,6 +227,7 @@ export class ProposalQueue {
     const { core, machine, time } = this.#options;
     const encoder = machine.encoder();
     if (encoder === undefined || core.commit === this.#commitAtLastDrop) return;
+    if (this.#shouldWait()) return;
     const taken = this.#takeForEntry();
     const transactions = taken.flatMap((waiting) =>
       waiting.from === 'here' ? [waiting.transaction] : waiting.transactions,
@@ -231,8 +239,15 @@ export class ProposalQueue {
       proposed.firstIndex === position.index && proposed.term === position.term,
       'an entry was appended at a different position than it was encrypted for',
     );
+    this.#delay.recordEntry(position.index, transactions.length, this.#waitingCount);
     this.#reportPositions(taken, position);
     if (this.#waiting.length > 0) this.#options.wake();
+  }
+
+  #shouldWait(): boolean {
+    const first = this.#waiting[0];
+    if (first === undefined || this.#waitingBytes >= entryPlaintextBytesMax) return false;
+    return this.#delay.shouldWait(this.#waitingCount, first.deadlineMs - this.#options.timings.leaderWaitMs);
   }
 
   #reportPositions(
