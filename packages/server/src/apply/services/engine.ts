@@ -1,7 +1,7 @@
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import { defineEngine, type Engine } from '@lockstep/contract/engine';
 import type { WritableState } from '@lockstep/contract/state';
-import { getTeamGroupName } from '@lockstep/service/team-names';
+import { getTeamGroupName, parseOwnedName, teamsFactVersion } from '@lockstep/service/team-names';
 import {
   hostGroupCodec,
   ownerRecordCodec,
@@ -15,6 +15,7 @@ import {
 } from './facts.generated.ts';
 import {
   adoptedServicePrefix,
+  claimCountKey,
   consumersPrefix,
   readConsumerNames,
   findOwnerRecordByGroup,
@@ -37,11 +38,23 @@ export const serviceEngine: Engine = defineEngine<ServiceFact>({
   description: 'services and host groups',
   facts: serviceFacts,
   routes: [],
-  apply: (state, fact) => {
+  apply: (state, fact, { factVersion }) => {
+    if (factVersion >= teamsFactVersion) countClaims(state, fact);
     applyServiceFact(state, fact);
     return undefined;
   },
 });
+
+/** Must run before the fact is applied. See {@link claimCountKey}. */
+function countClaims(state: WritableState, fact: ServiceFact): void {
+  const isNew = (prefix: string, name: string): boolean =>
+    parseOwnedName(name) !== undefined && state.get(prefix + name) === undefined;
+  const isClaim =
+    (fact.type === 'hostGroupWritten' && isNew(hostGroupPrefix, fact.name)) ||
+    (fact.type === 'teamWritten' &&
+      fact.environments.flatMap((one) => one.adoptedServices).some((name) => isNew(adoptedServicePrefix, name)));
+  if (isClaim) state.put(claimCountKey, encodeCounter(readCounter(state.get(claimCountKey)) + 1));
+}
 
 function applyServiceFact(state: WritableState, fact: ServiceFact): void {
   switch (fact.type) {

@@ -31,6 +31,11 @@ export const ownerByGroupPrefix = 'owner-by-group/';
 export const teamPrefix = 'team/';
 /** Prefix of the index from the name of an adopted service to the full name of its environment. */
 export const adoptedServicePrefix = 'adopted/';
+/**
+ * Counts the host groups and adoptions that were created with a name that an environment could own. A scan does not
+ * notice a key that is added before the commit, so a decision that scans for such names reads this key first.
+ */
+export const claimCountKey = 'claim-count';
 
 const decodeTeam = memoizeParser(teamRecordCodec.decode);
 const decodeService = memoizeParser(serviceRecordCodec.decode);

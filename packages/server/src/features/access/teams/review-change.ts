@@ -15,6 +15,7 @@ import {
 } from '../../../apply/services/facts.generated.ts';
 import {
   adoptedServicePrefix,
+  claimCountKey,
   findAdoptingEnvironment,
   serviceCountKey,
   servicePrefix,
@@ -36,6 +37,8 @@ export async function reviewChange(
   const earlier = before?.environments ?? [];
   for (const environment of team.environments) {
     const old = earlier.find(({ name }) => name === environment.name);
+    // The scans for a new environment's names do not notice one that is created before the commit, and the count does.
+    if (old === undefined) requests.runtime.state(requests.scope.mounts.service).version(claimCountKey);
     if (!hasSudo) requireLeadSettings(team.name, environment, earlier);
     if (!hasSudo && old === undefined) await requireUnclaimedNames(requests, team.name, environment);
     if (old === undefined) await requireNoForeignService(requests, team.name, environment);
@@ -58,8 +61,9 @@ export async function requireUnusedEnvironment(
   environment: TeamEnvironment,
 ): Promise<void> {
   const name = getTeamGroupName(team, environment.name);
-  // A scan does not notice a service that is created before the commit, and the count does.
+  // A scan does not notice a service or host group that is created before the commit, and the counts do.
   runtime.state(scope.mounts.service).version(serviceCountKey);
+  runtime.state(scope.mounts.service).version(claimCountKey);
   const [service] = await listOwnedServices(runtime, scope, name);
   if (service !== undefined) throw createRefusal(name, `still has the service "${service}"; delete its services first`);
   const group = (await listOwnedHostGroups(runtime, scope, name)).find(({ hasHosts }) => hasHosts);
