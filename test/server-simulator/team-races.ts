@@ -5,6 +5,7 @@
 //
 // A race is two requests on objects of their own, of which each must be refused once the other has taken effect.
 import type { SeededRandom } from '../simulator/random.ts';
+import { createPerson } from './approle.ts';
 import type { Response } from './client.ts';
 import { hasGoneBack } from './model/oracle.ts';
 import { sleep } from './platform/virtual-time.ts';
@@ -22,10 +23,9 @@ const prefix = 'race';
 const raceMsMax = 10 * minuteMs;
 const env = { KEY: 'secret/outside#value' };
 
-/** @param lead - The name of an entity, with its latest token. */
+/** Needs the mounts `secret/` and `auth/people/`, and those of services. */
 export async function createTeamRaces(
   world: World,
-  lead: { readonly name: string; readonly token: string },
 ): Promise<{ readonly operations: Operations; readonly finish: () => Promise<void> }> {
   const { call, write } = world;
   await write('secret/data/outside', { data: { value: 'a' } });
@@ -42,11 +42,13 @@ export async function createTeamRaces(
     if (random.chance(0.5)) requireOk(await setTeam(team, { dev: {} }), team);
     return () => setTeam(team, { dev: {}, qa: {} });
   };
-  /** Creates the environment `qa`. Returns a request that deletes it, either alone or with its team. */
-  const prepareDeletion = async (team: string, random: SeededRandom): Promise<Send> => {
+  /** Creates the environment `qa`. Returns a lead's token, and a request that deletes `qa` alone or with its team. */
+  const prepareDeletion = async (team: string, random: SeededRandom): Promise<readonly [string, Send]> => {
     requireOk(await setTeam(team, { dev: {}, qa: {} }), team);
-    await write(`sys/teams/${team}/people/add`, { name: lead.name, lead: true });
-    return random.pick([() => setTeam(team, { dev: {} }), () => call('delete', `sys/teams/${team}`)]);
+    const { token, entityId } = await createPerson(world, `auth/people/role/${team}`);
+    await write(`identity/entity/id/${entityId}`, { name: team });
+    await write(`sys/teams/${team}/people/add`, { name: team, lead: true });
+    return [token, random.pick([() => setTeam(team, { dev: {} }), () => call('delete', `sys/teams/${team}`)])];
   };
 
   const names: { readonly [name: string]: Race } = {
@@ -74,13 +76,15 @@ export async function createTeamRaces(
       return [() => runOutsider(team, group), await prepareAddition(team, random)];
     },
     'service-and-deletion': async (team, random) => {
+      const [token, remove] = await prepareDeletion(team, random);
       const definition = { owner: `${team}-qa`, env: { KEY: `secret/${team}/qa/key#value` } };
-      const declare = () => call('write', `sys/services/${team}-qa-api`, definition, { token: lead.token });
-      return [declare, await prepareDeletion(team, random)];
+      const declare = () => call('write', `sys/services/${team}-qa-api`, definition, { token });
+      return [declare, remove];
     },
     'invitation-and-deletion': async (team, random) => {
+      const [token, remove] = await prepareDeletion(team, random);
       const path = `sys/hosts/groups/${team}-${random.pick(['qa', 'qa-web'])}/invite`;
-      return [() => call('write', path, { name: team }, { token: lead.token }), await prepareDeletion(team, random)];
+      return [() => call('write', path, { name: team }, { token }), remove];
     },
   };
   const runOneOf = (invariant: string, races: typeof names) => async (random: SeededRandom, id: number) => {

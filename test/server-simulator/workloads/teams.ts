@@ -79,7 +79,7 @@ export const workload: Workload = {
   setUp: async (world) => {
     const site = await createSite(world);
     const { lead, members, approvals } = site;
-    const races = await createTeamRaces(world, lead);
+    const races = await createTeamRaces(world);
     const pickClosable = (random: SeededRandom): Environment => random.pick(['stage', 'live']);
     return {
       operations: {

@@ -14,7 +14,8 @@ await admin.write('identity/group/name/outsiders', { policies: ['outsiders'] });
 /** Each round sends the second request one turn of the event loop later, to meet the first before its commit. */
 const rounds = 10;
 
-const post = async (path: string, body: JsonObject): Promise<number> => (await admin.call('POST', path, { body })).status;
+const post = async (path: string, body: JsonObject): Promise<number> =>
+  (await admin.call('POST', path, { body })).status;
 
 /** Each request creates a name of the environment `qa`, while that environment is added or deleted. */
 test.for([
