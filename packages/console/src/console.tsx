@@ -110,6 +110,7 @@ function createSession(
     // The layout reads the real permissions and mounts.
     permissions: unrestricted,
     mounts: [],
+    teams: [],
     usesAccessRequests: false,
     homeCache: new Map(),
     replace,

@@ -5,14 +5,22 @@ import { unrestricted } from './api/permissions.ts';
 import { SessionContext, useSession } from './api/session.ts';
 import { useQuery } from './api/use-query.ts';
 import { NamespacePicker } from './pages/namespaces/namespace-picker.tsx';
-import { type Access, homeSection, readAccess, type Section, sections, sectionsByJob } from './sections.ts';
+import {
+  type Access,
+  homeSection,
+  readAccess,
+  type Section,
+  sections,
+  sectionsByJob,
+  teamsSection,
+} from './sections.ts';
 import { ClusterLogo, type ClusterLogoMember } from './components/cluster-logo.tsx';
 import { EmptyState } from './components/notices.tsx';
 import { SessionPanel } from './components/session-panel.tsx';
 import { navigate, buildLink, type HashRoute, selectNamespace, useHashRoute } from './router.ts';
 
 const pollIntervalMs = 3_000;
-const unknownAccess: Access = { ...unrestricted, mounts: [], usesAccessRequests: true };
+const unknownAccess: Access = { ...unrestricted, mounts: [], teams: [], isTeamOnly: false, usesAccessRequests: true };
 
 interface LayoutProps {
   readonly isWaiting: boolean;
@@ -33,8 +41,8 @@ export function Layout(props: LayoutProps): JSX.Element {
   // After a failure, as in a locked namespace, each page reports its own error.
   const access = query.kind === 'loading' ? undefined : query.kind === 'loaded' ? query.value : unknownAccess;
   const restricted = useMemo(() => {
-    const { mounts, usesAccessRequests, ...permissions } = access ?? unknownAccess;
-    return { ...session, permissions, mounts, usesAccessRequests };
+    const { mounts, teams, usesAccessRequests, ...permissions } = access ?? unknownAccess;
+    return { ...session, permissions, mounts, teams, usesAccessRequests };
   }, [session, access]);
   return (
     <SessionContext.Provider value={restricted}>
@@ -52,9 +60,13 @@ interface FrameProps extends LayoutProps {
 function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.Element {
   const { namespace } = useSession();
   const isAvailable = ({ isRootOnly = false }: Section): boolean => !isRootOnly || namespace === '';
-  const active = sections.find(({ section }) => section === route.section) ?? homeSection;
+  const start = access?.isTeamOnly === true ? teamsSection : homeSection;
+  const active = sections.find(({ section }) => section === route.section) ?? start;
   const isListed = (item: Section): boolean =>
-    isAvailable(item) && access !== undefined && item.isOffered?.(access) !== false;
+    isAvailable(item) &&
+    access !== undefined &&
+    !(access.isTeamOnly && item.isOutsideTeams === true) &&
+    item.isOffered?.(access) !== false;
   const isSearching = route.section === 'find';
   const heading = useRef<HTMLElement>(null);
   const routeKey = [namespace, route.section, ...route.parts].join('/');
@@ -114,7 +126,7 @@ function Navigation(props: { readonly active: Section; readonly isListed: (item:
   const groups = Object.entries(sectionsByJob).filter(([, items]) => items.some(props.isListed));
   return (
     <nav aria-label="Sections">
-      {renderLinks([homeSection])}
+      {renderLinks([homeSection, teamsSection])}
       {groups.map(([job, items]) => (
         <div key={job} role="group" aria-label={job}>
           <small aria-hidden="true">{job}</small>

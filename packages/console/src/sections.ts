@@ -1,4 +1,5 @@
 // The console's pages, and the permissions for which the navigation offers each of them.
+import { teamPolicyPrefix } from '@lockstep/service/team-names';
 import type { JSX } from 'preact';
 import { listMounts, type Mount } from './api/mounts.ts';
 import { parsePermissions, type Permissions, unrestricted } from './api/permissions.ts';
@@ -23,8 +24,15 @@ import { SecretsPage } from './pages/secrets.tsx';
 import { TwoFactorPage } from './pages/two-factor.tsx';
 import type { HashRoute } from './router.ts';
 import { ChangePasswordPage } from './pages/change-password.tsx';
+import { asStringArray } from './api/fields.ts';
+import { listTeams } from './api/teams.ts';
+import { TeamsPage } from './pages/teams/teams.tsx';
 
-export type Access = Permissions & Pick<Session, 'mounts' | 'usesAccessRequests'>;
+export type Access = Permissions &
+  Pick<Session, 'mounts' | 'teams' | 'usesAccessRequests'> & {
+    /** True if all of the user's access comes from her teams. She starts at their page. */
+    readonly isTeamOnly: boolean;
+  };
 
 export interface Section {
   readonly section: string;
@@ -32,21 +40,24 @@ export interface Section {
   readonly name?: string;
   /** True for a page about the whole cluster, which other namespaces cannot access. */
   readonly isRootOnly?: boolean;
+  /** True for a page that the navigation omits for a user who has only her teams' access. */
+  readonly isOutsideTeams?: boolean;
   /** Reports whether the page is useful to the token. A direct link opens the page in any case. */
   readonly isOffered?: (access: Access) => boolean;
   readonly Page: (route: HashRoute) => JSX.Element;
 }
 
 export async function readAccess(
-  { request, namespace, tokenNamespace }: Session,
+  { request, namespace, tokenNamespace, self }: Session,
   signal: AbortSignal,
 ): Promise<Access> {
-  const [permissions, mounts, usesAccessRequests] = await Promise.all([
+  const [permissions, mounts, teams, usesAccessRequests] = await Promise.all([
     request('sys/internal/ui/resultant-acl', { query: { wildcards: 'true' }, signal }).then(
       ({ data }) => parsePermissions(data, namespace, namespace !== tokenNamespace),
       (error: unknown) => (hasStatus(error, 403) ? unrestricted : Promise.reject(error)),
     ),
     listMounts(request, 'secret', signal),
+    listTeams(request, signal),
     // Access rules authorize these requests, so the policies do not show who may send them.
     listAccessRequests(request, { limit: 1 }, signal).then(
       ({ groups, total }) => groups.length + total > 0,
@@ -55,7 +66,10 @@ export async function readAccess(
   ]);
   const isUsable = ({ path }: Mount): boolean =>
     permissions.canBelow(`${path}/`, 'create', 'read', 'update', 'delete', 'list');
-  return { ...permissions, mounts: mounts.filter(isUsable), usesAccessRequests };
+  const policies = [...asStringArray(self['policies']), ...asStringArray(self['identity_policies'])];
+  const isTeamOnly =
+    teams.length > 0 && policies.every((name) => name === 'default' || name.startsWith(teamPolicyPrefix));
+  return { ...permissions, mounts: mounts.filter(isUsable), teams, isTeamOnly, usesAccessRequests };
 }
 
 const managesMounts = ({ canBelow }: Access): boolean => canBelow('sys/mounts/', 'create', 'update');
@@ -78,7 +92,14 @@ function configuresEngines(access: Access): boolean {
 const comparesKeys = (access: Access): boolean => usesEngine(access, 'kv-v2') || access.mounts.length === 0;
 
 /** The section of a link that names no other. */
-export const homeSection: Section = { section: '', name: 'Home', Page: HomePage };
+export const homeSection: Section = { section: '', name: 'Home', Page: HomePage, isOutsideTeams: true };
+
+export const teamsSection: Section = {
+  section: 'teams',
+  name: 'Teams',
+  Page: TeamsPage,
+  isOffered: ({ teams }) => teams.length > 0,
+};
 
 /** The groups of the navigation. */
 export const sectionsByJob: { readonly [job: string]: readonly Section[] } = {
@@ -89,7 +110,13 @@ export const sectionsByJob: { readonly [job: string]: readonly Section[] } = {
       Page: ServicesPage,
       isOffered: ({ canBelow }) => canBelow('sys/services/', 'read', 'create'),
     },
-    { section: 'environments', name: 'Environments', Page: EnvironmentsPage, isOffered: comparesKeys },
+    {
+      section: 'environments',
+      name: 'Environments',
+      Page: EnvironmentsPage,
+      isOutsideTeams: true,
+      isOffered: comparesKeys,
+    },
     { section: 'hosts', name: 'Hosts', Page: HostsPage, isOffered: ({ can }) => can('sys/hosts', 'read') },
   ],
   'Use secrets': [
@@ -123,6 +150,7 @@ export const sectionsByJob: { readonly [job: string]: readonly Section[] } = {
       section: 'access',
       name: 'Access',
       Page: AccessPage,
+      isOutsideTeams: true,
       // The default policy allows reads and updates below `auth/token/`.
       isOffered: ({ canBelow }) =>
         canBelow('auth/', 'create', 'delete', 'list') ||
@@ -148,7 +176,7 @@ export const sectionsByJob: { readonly [job: string]: readonly Section[] } = {
     { section: 'audit', name: 'Audit', Page: AuditPage, isOffered: ({ can }) => can('sys/audit-query', 'sudo') },
   ],
   Operate: [
-    { section: 'engines', name: 'Engines', Page: EnginesPage, isOffered: configuresEngines },
+    { section: 'engines', name: 'Engines', Page: EnginesPage, isOutsideTeams: true, isOffered: configuresEngines },
     {
       section: 'namespaces',
       name: 'Namespaces',
@@ -167,6 +195,7 @@ export const sectionsByJob: { readonly [job: string]: readonly Section[] } = {
 
 export const sections: readonly Section[] = [
   ...Object.values(sectionsByJob).flat(),
+  teamsSection,
   { section: 'find', Page: SearchPage },
   { section: 'password', Page: ChangePasswordPage },
   { section: 'setup', Page: SetupPage },

@@ -5,6 +5,7 @@ import type { Login } from './login.ts';
 import type { Mount } from './mounts.ts';
 import type { Permissions } from './permissions.ts';
 import type { Requester } from './request.ts';
+import type { ListedTeam } from './teams.ts';
 
 /** The current login, in the selected namespace. */
 export interface Session extends Login {
@@ -18,6 +19,8 @@ export interface Session extends Login {
   readonly mounts: readonly Mount[];
   /** True if the token may ask for temporary access, or can see a request for it. */
   readonly usesAccessRequests: boolean;
+  /** The teams that the token can read. */
+  readonly teams: readonly ListedTeam[];
   readonly request: Requester;
   /** The report that is too expensive to repeat on each visit to the home page. */
   readonly homeCache: Map<'unused', { readonly requestedMs: number; readonly report: Promise<UnusedReport> }>;

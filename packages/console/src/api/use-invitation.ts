@@ -1,4 +1,4 @@
-import { useSecretLink } from '../router.ts';
+import { buildLink, buildNamespaceUrl, useSecretLink } from '../router.ts';
 import { asObject, asString } from './fields.ts';
 import { normalizeNamespace } from './namespace-path.ts';
 
@@ -14,6 +14,13 @@ export interface Invitation {
 /** Moves the invitation of `#/invitation/STRING` from the URL into memory. The returned function discards it. */
 export function useInvitation(): readonly [Invitation | 'malformed' | undefined, () => void] {
   return useSecretLink('invitation', ({ parts }) => parseInvitation(parts[0] ?? ''));
+}
+
+/** Builds a link for the console. `lockstep login` refuses it, because a page cannot learn the cluster's CA. */
+export function buildInvitationLink({ namespace, username, secret }: Invitation): string {
+  const json = JSON.stringify({ n: namespace, u: username, w: secret });
+  const encoded = btoa(json).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+  return location.origin + buildNamespaceUrl(namespace, buildLink('invitation', [`lockstep-user-1.${encoded}`]));
 }
 
 function parseInvitation(text: string): Invitation | 'malformed' {

@@ -164,10 +164,13 @@ export function ActionForm({
 }: ActionFormProps): JSX.Element {
   const [errorMessage, setErrorMessage] = useState('');
   const [isBusy, setBusy] = useState(false);
+  // A second click can arrive before the button is rendered as disabled.
+  const isSubmitting = useRef(false);
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
-    if (!isAllowed || !(event.target instanceof HTMLFormElement)) return;
+    if (!isAllowed || isSubmitting.current || !(event.target instanceof HTMLFormElement)) return;
     const form = new FormData(event.target);
+    isSubmitting.current = true;
     setBusy(true);
     setErrorMessage('');
     try {
@@ -178,6 +181,7 @@ export function ActionForm({
     } catch (error) {
       setErrorMessage(toApiError(error).message);
     }
+    isSubmitting.current = false;
     setBusy(false);
   };
   return (

@@ -19,24 +19,6 @@ export function AccessRequestsPage(): JSX.Element {
   const { request } = useSession();
   const [query, refresh] = useQuery('requests', (signal) => listAccessRequests(request, {}, signal), pollIntervalMs);
   const groups = query.kind === 'loaded' ? query.value.groups : [];
-  const columns: Columns<ReportedAccessRequest> = {
-    Requester: (one) => (
-      <>
-        {one.requester.name}
-        <p>
-          <small>{formatLocalTime(Date.parse(one.created_time))}</small>
-        </p>
-      </>
-    ),
-    Access: (one) => (
-      <>
-        <span class="mono">{one.group}</span> for {formatSeconds(one.ttl)}
-        <p class="muted">{one.reason}</p>
-      </>
-    ),
-    Status: (one) => <RequestState {...one} />,
-    Actions: (one) => <Actions item={one} onDone={refresh} />,
-  };
   return (
     <>
       <header class="title">
@@ -54,7 +36,7 @@ export function AccessRequestsPage(): JSX.Element {
           <PagedTable
             title="Requests"
             source={{ items: requests, total }}
-            columns={columns}
+            columns={buildRequestColumns(refresh)}
             empty={
               groups.length === 0
                 ? 'Nothing awaits your approval, and no access rule lets you ask for a group.'
@@ -66,6 +48,30 @@ export function AccessRequestsPage(): JSX.Element {
     </>
   );
 }
+
+export function buildRequestColumns(refresh: () => void): Columns<ReportedAccessRequest> {
+  return {
+    Requester: (one) => (
+      <>
+        {one.requester.name}
+        <p>
+          <small>{formatLocalTime(Date.parse(one.created_time))}</small>
+        </p>
+      </>
+    ),
+    Access: (one) => (
+      <>
+        <span class="mono">{one.group}</span> for {formatSeconds(one.ttl)}
+        <p class="muted">{one.reason}</p>
+      </>
+    ),
+    Status: (one) => <RequestState {...one} />,
+    Actions: (one) => <Actions item={one} onDone={refresh} />,
+  };
+}
+
+export const isOpenRequest = (one: ReportedAccessRequest): boolean =>
+  one.needs_review || ['pending', 'active'].includes(one.state);
 
 /** Lists the first requests that the caller may see, open ones first, and the groups that it may ask for. */
 export async function listAccessRequests(
@@ -149,7 +155,7 @@ function Actions({ item, onDone }: { readonly item: ReportedAccessRequest; reado
   );
 }
 
-function RequestButton({
+export function RequestButton({
   groups,
   isEmergency,
   onDone,

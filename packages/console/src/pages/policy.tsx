@@ -14,6 +14,7 @@ import { QueryResult } from '../components/query-result.tsx';
 import { Warnings } from '../components/response-fields.tsx';
 import { ObjectTabs } from './inventory/object-tabs.tsx';
 import { DerivedNotice } from './services/derived-notice.tsx';
+import { TeamDerivedNotice, useDerivingTeam } from './teams/notices.tsx';
 
 const policyTemplate = 'path "secret/data/team/*" {\n  capabilities = ["read"]\n}\n';
 
@@ -36,12 +37,13 @@ export function PolicyHeader({
 }): JSX.Element {
   const { request, permissions } = useSession();
   const path = `sys/policies/acl/${name}`;
+  const team = useDerivingTeam(path);
   return (
     <>
       <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current={name || 'New policy'} />
       <header class="title">
         <h1 class={name === '' ? undefined : 'mono'}>{name || 'New policy'}</h1>
-        {['', 'default', 'root'].includes(name) || !permissions.can(path, 'delete') ? null : (
+        {['', 'default', 'root'].includes(name) || team !== undefined || !permissions.can(path, 'delete') ? null : (
           <ConfirmButton
             label="Delete"
             question={`Delete ${name}?`}
@@ -56,6 +58,7 @@ export function PolicyHeader({
         )}
       </header>
       <DerivedNotice path={path} />
+      <TeamDerivedNotice team={team} />
       {name === '' ? null : (
         <ObjectTabs path={path} editLink={buildLink('access', ['policy', name])} current={current} />
       )}
@@ -81,6 +84,13 @@ function PolicyForm({ name, initial }: { readonly name: string; readonly initial
   const [text, setText] = useState(asString(initial['policy']));
   const [pending, setPending] = useState<ProposedChange>();
   const [warnings, setWarnings] = useState<readonly string[]>([]);
+  const team = useDerivingTeam(`sys/policies/acl/${name}`);
+  if (team !== undefined)
+    return (
+      <pre class="code">
+        <HighlightedPolicy text={asString(initial['policy'])} />
+      </pre>
+    );
   if (name === 'root') return <p>The root policy grants all permissions. It has no rules and cannot be changed.</p>;
   const save = async ({ path, fields }: ProposedChange): Promise<void> => {
     const response = await request(encodePath(path), { method: 'POST', body: fields });

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { getKvMount, listKvMounts } from '../api/kv.ts';
+import { buildKvPolicyPath, getKvMount, listKvMounts } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
@@ -7,6 +7,7 @@ import { buildLink, type HashRoute } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
 import { SecretFolderPage } from './secret-folder.tsx';
 import { SecretPage } from './secret.tsx';
+import { findProtectingTeam, ProtectedNotice } from './teams/notices.tsx';
 
 /** Renders `#/secrets`, `#/secrets/MOUNT/folder/` and `#/secrets/MOUNT/folder/name`. */
 export function SecretsPage({ parts, query }: HashRoute): JSX.Element {
@@ -29,11 +30,14 @@ function MountBrowser({
   if (mount.kind === 'failed') return <ApiErrorNotice error={mount.error} resource="mount" />;
   if (mount.kind === 'loading') return <LoadingIndicator resource={mountPath} />;
   const isFolder = name === '' || name.endsWith('/');
+  const team = findProtectingTeam(session, buildKvPolicyPath(mount.value, 'data', name));
   return (
     <>
       <Breadcrumbs mountPath={mountPath} name={name} />
       {isFolder ? (
         <SecretFolderPage key={name} mount={mount.value} folder={name} />
+      ) : team !== undefined ? (
+        <ProtectedNotice team={team} />
       ) : (
         <SecretPage key={name} mount={mount.value} name={name} query={query} />
       )}

@@ -7,6 +7,8 @@ import { QueryResult } from '../../components/query-result.tsx';
 import { labelEnvironments } from './find-environments.ts';
 import { type Environment, readEnvironmentKeys, type SecretKeys } from './read-keys.ts';
 import { AddSecretDialog, type MissingFields } from '../services/add-secret.tsx';
+import { buildKvPolicyPath } from '../../api/kv.ts';
+import { type ComparedValue, CompareValuesButton } from './value-comparison.tsx';
 
 /** Each secret costs one request in each environment. */
 const secretsPerPage = 50;
@@ -37,7 +39,10 @@ interface GridProps {
 }
 
 /** Shows a row for each key and a column for each environment, for one page of secrets at a time. */
-export function KeyGrid({ environments }: Pick<GridProps, 'environments'>): JSX.Element {
+export function KeyGrid({
+  environments,
+  offersValues = false,
+}: Pick<GridProps, 'environments'> & { readonly offersValues?: boolean }): JSX.Element {
   const session = useSession();
   const [offset, setOffset] = useState(0);
   const all = [...new Set(environments.flatMap(({ names }) => names))].sort();
@@ -76,7 +81,9 @@ export function KeyGrid({ environments }: Pick<GridProps, 'environments'>): JSX.
         {(secrets) => (
           <>
             <Verdict environments={environments} secrets={secrets} isPaged={isPaged} />
-            {secrets.length === 0 ? null : <Table environments={environments} secrets={secrets} onAdd={setMissing} />}
+            {secrets.length === 0 ? null : (
+              <Table environments={environments} secrets={secrets} offersValues={offersValues} onAdd={setMissing} />
+            )}
           </>
         )}
       </QueryResult>
@@ -128,7 +135,20 @@ interface AddProps {
   readonly onAdd: (missing: MissingFields) => void;
 }
 
-function Table({ environments, secrets, onAdd }: GridProps & AddProps): JSX.Element {
+function Table({
+  environments,
+  secrets,
+  offersValues,
+  onAdd,
+}: GridProps & AddProps & { readonly offersValues: boolean }): JSX.Element {
+  const { can } = useSession().permissions;
+  const labels = labelEnvironments(environments.map(({ path }) => path));
+  const listReadable = ({ cells }: ComparedSecret): readonly ComparedValue[] =>
+    cells.flatMap((cell, at) =>
+      cell.kind === 'present' && can(buildKvPolicyPath(cell.mount, 'data', cell.path), 'read')
+        ? { label: labels[at] ?? '', mount: cell.mount, path: cell.path }
+        : [],
+    );
   const [isFiltered, setFiltered] = useState(false);
   const isVisible = (state: State): boolean => !isFiltered || state !== 'present';
   const visible = secrets
@@ -145,13 +165,18 @@ function Table({ environments, secrets, onAdd }: GridProps & AddProps): JSX.Elem
           <thead>
             <tr>
               <th scope="col">Secret and key</th>
-              {labelEnvironments(environments.map(({ path }) => path)).map((label) => (
+              {labels.map((label) => (
                 <th scope="col">{label}</th>
               ))}
             </tr>
           </thead>
           {visible.map((secret) => (
-            <SecretRows key={secret.name} {...secret} onAdd={onAdd} />
+            <SecretRows
+              key={secret.name}
+              {...secret}
+              readable={offersValues ? listReadable(secret) : []}
+              onAdd={onAdd}
+            />
           ))}
         </table>
       </div>
@@ -159,11 +184,20 @@ function Table({ environments, secrets, onAdd }: GridProps & AddProps): JSX.Elem
   );
 }
 
-function SecretRows({ name, cells, rows, onAdd }: ComparedSecret & AddProps): JSX.Element {
+function SecretRows({
+  name,
+  cells,
+  rows,
+  readable,
+  onAdd,
+}: ComparedSecret & AddProps & { readonly readable: readonly ComparedValue[] }): JSX.Element {
   return (
     <tbody>
       <tr>
-        <th scope="rowgroup">{name || '(this secret)'}</th>
+        <th scope="rowgroup">
+          {name || '(this secret)'}
+          {readable.length > 1 ? <CompareValuesButton name={name || 'this secret'} sides={readable} /> : null}
+        </th>
         {cells.map((cell) => {
           const text = cell.kind === 'present' ? formatCount(cell.keys.size, 'key') : appearances[cell.kind].label;
           return <td>{cell.href === undefined ? text : <a href={cell.href}>{text}</a>}</td>;

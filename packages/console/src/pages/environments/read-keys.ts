@@ -16,7 +16,7 @@ type Unknown = { readonly kind: 'denied' | 'failed' | 'unsupported'; readonly re
 
 /** What an environment has of one secret. `href` is the secret's page, if that is in the selected namespace. */
 export type SecretKeys = (
-  | { readonly kind: 'present'; readonly keys: ReadonlySet<string> }
+  | { readonly kind: 'present'; readonly keys: ReadonlySet<string>; readonly mount: KvMount; readonly path: string }
   | { readonly kind: 'missing' | 'deleted' | 'destroyed' }
   | Unknown
 ) & {
@@ -122,7 +122,14 @@ async function readKeys(
     can(dataPath, 'read') && can(dataPath, capability) ? { target: { mount, path } } : {};
   try {
     const { data } = await session.request(buildKvApiPath(mount, 'subkeys', path), { query: { depth: 1 }, signal });
-    return { kind: 'present', keys: new Set(Object.keys(asObject(data['subkeys']))), ...link, ...offer('update') };
+    return {
+      kind: 'present',
+      keys: new Set(Object.keys(asObject(data['subkeys']))),
+      mount,
+      path,
+      ...link,
+      ...offer('update'),
+    };
   } catch (error) {
     const { status, body, message } = toApiError(error);
     if (status === 403) return denied;

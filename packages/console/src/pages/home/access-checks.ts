@@ -7,7 +7,7 @@ import type { Session } from '../../api/session.ts';
 import { formatCount } from '../../components/count.ts';
 import { formatLocalTime } from '../../components/time.tsx';
 import { buildLink } from '../../router.ts';
-import { listAccessRequests } from '../access-requests.tsx';
+import { isOpenRequest, listAccessRequests } from '../access-requests.tsx';
 import { defaultUnusedDays, unusedKinds } from '../inventory/unused.tsx';
 import { type Check, type Finding, summarizeFindings } from './checks.ts';
 
@@ -52,8 +52,7 @@ async function checkAccessRequests(request: Requester): Promise<Finding> {
     return state === 'pending' ? `${name} asks for ${group}` : [];
   });
   // Open requests come first, so a page with a closed one has them all.
-  const isIncomplete =
-    total > requests.length && requests.every((one) => one.needs_review || ['pending', 'active'].includes(one.state));
+  const isIncomplete = total > requests.length && requests.every(isOpenRequest);
   const scope = isIncomplete ? ` among the first ${requests.length}` : '';
   return {
     needsAttention: details.length > 0,

@@ -17,6 +17,7 @@ import { ObjectTabs } from '../inventory/object-tabs.tsx';
 import { DerivedNotice } from '../services/derived-notice.tsx';
 import { CertificateStatus } from './certificate-status.tsx';
 import { buildMountLink } from './mount-list.tsx';
+import { TeamDerivedNotice, useDerivingTeam } from '../teams/notices.tsx';
 
 interface ResourcePageProps {
   /** An empty name in a collection stands for a new resource. */
@@ -38,6 +39,7 @@ export function ResourcePage({ resource, links, backLink }: ResourcePageProps): 
   const [saved, setSaved] = useState<ApiResponse>();
   const values = stored.kind === 'loaded' ? stored.value : undefined;
   const title = isNew ? `New ${type.noun}` : asString(values?.['name']) || name || capitalize(type.noun);
+  const team = useDerivingTeam(getResourcePath(resource));
   const goBack = (): void => navigate(backLink);
   const onSaved = (response: ApiResponse): void => {
     // The response to a creation can hold a secret that is returned only once, such as a TOTP key.
@@ -51,9 +53,12 @@ export function ResourcePage({ resource, links, backLink }: ResourcePageProps): 
       <Breadcrumbs links={links} current={title} />
       <header class="title">
         <h1 class={name === '' ? undefined : 'mono'}>{title}</h1>
-        {values === undefined ? null : <Actions resource={resource} title={title} onDeleted={goBack} />}
+        {values === undefined || team !== undefined ? null : (
+          <Actions resource={resource} title={title} onDeleted={goBack} />
+        )}
       </header>
       <DerivedNotice path={getResourcePath(resource)} />
+      <TeamDerivedNotice team={team} />
       {values !== undefined && isPrincipalType(type) ? (
         <ObjectTabs
           path={getResourcePath(resource)}
@@ -65,7 +70,7 @@ export function ResourcePage({ resource, links, backLink }: ResourcePageProps): 
       {values === undefined ? null : <CertificateStatus stored={values} />}
       <QueryResult query={stored} resource={`this ${type.noun}`}>
         {(found) =>
-          found !== undefined && type.editForm.update === 'none' ? (
+          found !== undefined && (type.editForm.update === 'none' || team !== undefined) ? (
             <ResponseFields data={found} isMasked={() => false} />
           ) : (
             <ResourceForm

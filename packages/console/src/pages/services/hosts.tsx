@@ -13,6 +13,7 @@ import { buildLink } from '../../router.ts';
 import { Snippet } from './delivery.tsx';
 import { SelfEnrollment } from './self-enrollment.tsx';
 import { formatServiceState } from '@lockstep/reports/service-state';
+import { IfAllowed } from '../../components/if-allowed.tsx';
 
 const columns: Columns<EnrolledHost> = {
   Host: ({ name, state }) => (
@@ -52,7 +53,9 @@ export function HostsPage(): JSX.Element {
               name="the invite command"
               text={formatCommand('host invite', namespace, words`--group GROUP NAME`)}
             />
-            <Disclosure title="Machines that enroll themselves" render={() => <SelfEnrollment />} />
+            <IfAllowed path="sys/enrollment-rules/" to="list">
+              <Disclosure title="Machines that enroll themselves" render={() => <SelfEnrollment />} />
+            </IfAllowed>
           </>
         )}
       </QueryResult>

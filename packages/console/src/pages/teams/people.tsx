@@ -1,0 +1,76 @@
+import type { TeamPerson } from '@lockstep/reports/team-people';
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { useSession } from '../../api/session.ts';
+import { getPeoplePath, type ListedTeam, listPeople, type Removal, removePerson } from '../../api/teams.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { ConfirmDialog } from '../../components/confirm-button.tsx';
+import { QueryResult } from '../../components/query-result.tsx';
+import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
+import { AddPersonButton } from './add-person.tsx';
+import { RemovalDialog } from './removal.tsx';
+
+const kindNotes = { person: '', group: 'external group', invitation: 'invited' } as const;
+
+/** Lists a team's people, and lets a lead add and remove them. */
+export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
+  const { request, permissions } = useSession();
+  const mayList = permissions.can(getPeoplePath(team.name, 'list'), 'read');
+  const mayChange = permissions.can(getPeoplePath(team.name, 'remove'), 'update');
+  const [query, refresh] = useQuery(String(mayList), async (signal) =>
+    mayList ? (await listPeople(request, team.name, signal)).people : [],
+  );
+  const [leaving, setLeaving] = useState<TeamPerson>();
+  const [removal, setRemoval] = useState<Removal>();
+  const renderRemove = (person: TeamPerson): JSX.Element => (
+    <button type="button" class="quiet" aria-label={`Remove ${person.name}`} onClick={() => setLeaving(person)}>
+      Remove
+    </button>
+  );
+  const columns: Columns<TeamPerson> = {
+    Name: ({ name, kind }) => (
+      <>
+        <bdi>{name}</bdi> <small>{kindNotes[kind]}</small>
+      </>
+    ),
+    Role: ({ role, environments }) => (
+      <>
+        {role} {environments.length === 0 ? null : <small>admitted to {environments.join(', ')}</small>}
+      </>
+    ),
+    ...(mayChange && { Action: renderRemove }),
+  };
+  return (
+    <>
+      <QueryResult query={query} resource="the people">
+        {(items) => (
+          <PagedTable
+            title="People"
+            source={{ items, total: items.length }}
+            columns={columns}
+            empty={mayList ? 'The team has no people.' : 'You may not see them.'}
+          />
+        )}
+      </QueryResult>
+      {mayChange ? <AddPersonButton team={team.name} onDone={refresh} /> : null}
+      {leaving === undefined ? null : (
+        <ConfirmDialog
+          label="Remove"
+          question={`Remove ${leaving.name} from ${team.name}?`}
+          onConfirm={async () => setRemoval(await removePerson(request, team.name, leaving))}
+          onClose={() => {
+            setLeaving(undefined);
+            refresh();
+          }}
+        >
+          {leaving.kind === 'invitation'
+            ? 'The invitation stops working.'
+            : 'Access to the team ends now, with its database accounts. A login that only this team uses is deleted, which cannot be undone.'}
+        </ConfirmDialog>
+      )}
+      {removal === undefined ? null : (
+        <RemovalDialog team={team.name} removal={removal} onClose={() => setRemoval(undefined)} />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,71 @@
+import { getEnvironmentFolder, getTeamGroupName } from '@lockstep/service/team-names';
+import type { JSX } from 'preact';
+import { useSession } from '../../api/session.ts';
+import type { ListedTeam } from '../../api/teams.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { QueryResult } from '../../components/query-result.tsx';
+import { PagedTable } from '../../reports/paged-list.tsx';
+import { buildRequestColumns, isOpenRequest, listAccessRequests } from '../access-requests.tsx';
+import { KeyGrid } from '../environments/key-grid.tsx';
+import { listEnvironment } from '../environments/read-keys.ts';
+import { EnvironmentCards } from './environment-cards.tsx';
+import { People } from './people.tsx';
+
+const pollIntervalMs = 5_000;
+
+/** Page that shows a team's environments, open requests, secrets and people. */
+export function TeamPage({ team }: { readonly team: ListedTeam }): JSX.Element {
+  const { request, usesAccessRequests } = useSession();
+  const groups = Object.keys(team.environments).map((environment) => getTeamGroupName(team.name, environment));
+  const [query, refresh] = useQuery(
+    String(usesAccessRequests),
+    async (signal) => (usesAccessRequests ? await listAccessRequests(request, {}, signal) : undefined),
+    pollIntervalMs,
+  );
+  const list = query.kind === 'loaded' ? query.value : undefined;
+  const open = list?.requests.filter(isOpenRequest) ?? [];
+  const items = open.filter(({ group }) => groups.includes(group));
+  return (
+    <>
+      <header class="title">
+        <h1>{team.name}</h1>
+        {team.role === null ? null : <span class="muted">You are a {team.role} of this team</span>}
+      </header>
+      <EnvironmentCards team={team} requestable={list?.groups ?? []} onRequested={refresh} />
+      <QueryResult query={query} resource="the requests">
+        {() => (
+          <PagedTable
+            title="Open requests"
+            source={{ items, total: items.length }}
+            columns={buildRequestColumns(refresh)}
+            empty={team.role === 'lead' ? 'No open request was found.' : 'No open request is visible to you.'}
+          />
+        )}
+      </QueryResult>
+      {/* Open requests come first, so a page with a closed one has them all. */}
+      {list !== undefined && open.length === list.requests.length && list.total > open.length ? (
+        <p class="muted">Only the first {open.length} requests of all teams were searched.</p>
+      ) : null}
+      <Secrets team={team} />
+      <People team={team} />
+    </>
+  );
+}
+
+function Secrets({ team }: { readonly team: ListedTeam }): JSX.Element {
+  const session = useSession();
+  const paths = Object.keys(team.environments).map((environment) =>
+    getEnvironmentFolder({ team: team.name, environment }),
+  );
+  const [query] = useQuery(paths.join(), (signal) =>
+    Promise.all(paths.map((path) => listEnvironment(session, path, signal))),
+  );
+  return (
+    <section class="team-secrets" aria-label="Secrets">
+      <h2>Secrets</h2>
+      <QueryResult query={query} resource="the secrets">
+        {(environments) => <KeyGrid environments={environments} offersValues />}
+      </QueryResult>
+    </section>
+  );
+}

@@ -1,0 +1,142 @@
+// A member and a lead use their team's page in a real browser. The later tests continue with the pages of the first.
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { hire, password } from '../integration/access/team-people/people.fixture.ts';
+import { prepareNamespace } from '../integration/workloads/services/team.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
+import {
+  type ConsolePage,
+  findChromium,
+  logIn,
+  logInWithPassword,
+  openBrowser,
+  openSeparateConsolePage,
+} from './browser.ts';
+
+const executable = findChromium();
+let node: TestNode;
+let browser: Browser;
+let lead: ConsolePage;
+let member: ConsolePage;
+const denied: string[] = [];
+
+beforeAll(async () => {
+  if (executable === undefined) return;
+  [node, browser] = await Promise.all([startTestNode(), openBrowser(executable)]);
+  const root = node.client;
+  await prepareNamespace(root);
+  await root.write('sys/teams/shop', {});
+  const ann = await hire(root, 'ann', { lead: true });
+  await hire(ann, 'mia');
+  await ann.write('secret/data/shop/dev/orders', { data: { DB_HOST: 'db1', SEARCH_URL: 'search' } });
+  await ann.write('secret/data/shop/staging/orders', { data: { DB_HOST: 'db2', SEARCH_URL: 'search' } });
+  await ann.write('secret/data/shop/production/orders', { data: { DB_HOST: 'db3' } });
+  await ann.write('sys/services/shop-staging-orders', { env_from: ['secret/shop/staging/orders'] });
+  [lead, member] = await Promise.all([openPage(), openPage()]);
+  await logInWithPassword(lead.page, 'ann', password);
+  await logInWithPassword(member.page, 'mia', password);
+  await member.page.getByRole('navigation', { name: 'Sections' }).waitFor();
+  member.page.on('response', (response) => {
+    if (response.status() === 403) denied.push(response.url());
+  });
+});
+beforeEach(({ skip }) => skip(executable === undefined, 'chromium is not installed'));
+afterEach(() => expect([lead, member].flatMap((one) => one?.errors ?? [])).toEqual([]));
+afterAll(async () => {
+  await browser?.close();
+  await node?.close();
+});
+
+async function openPage(): Promise<ConsolePage> {
+  const opened = await openSeparateConsolePage(browser, node.http);
+  opened.page.setDefaultTimeout(9_000);
+  return opened;
+}
+const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
+const follow = (page: Page, name: string) => page.getByRole('link', { name, exact: true }).click();
+
+test('a member starts at her team, and compares the values that she may read', async () => {
+  const { page } = member;
+  await page.getByRole('row', { name: 'SEARCH_URL Present Present Missing' }).waitFor();
+  await page.getByRole('group', { name: 'staging' }).getByText('shop-staging-orders').waitFor();
+  expect(await page.locator('body').innerText()).not.toMatch(/polic|entity|owner|mount|spiffe/i);
+  await press(page, 'Compare values of orders');
+  await page
+    .getByRole('dialog')
+    .getByRole('row', { name: /^DB_HOST .* changed$/ })
+    .waitFor();
+  expect(await page.getByRole('dialog').innerText()).not.toMatch(/production|SEARCH_URL|db1/);
+  await page.screenshot({ path: '/tmp/team-compare.png' }); // SHOT
+  await press(page, 'Done');
+  await page.setViewportSize({ width: 390, height: 800 }); // SHOT
+  await page.screenshot({ path: '/tmp/team-phone.png', fullPage: true }); // SHOT
+  await page.setViewportSize({ width: 1280, height: 800 }); // SHOT
+});
+
+test('a member meets no denial in the navigation or at a protected secret', async () => {
+  const { page } = member;
+  await follow(page, '1 key');
+  await page.getByText('This environment is protected').waitFor();
+  for (const link of await page.getByRole('navigation', { name: 'Sections' }).getByRole('link').all()) {
+    await link.click();
+    await page.locator('main h1').waitFor();
+    await expect.poll(() => page.locator('.reading').count(), { timeout: 9_000 }).toBe(0);
+  }
+  await follow(page, 'Teams');
+  await follow(page, 'shop-staging-orders');
+  await page.getByText('Recent denials').waitFor();
+  await follow(page, 'Teams');
+  expect(denied).toEqual([]);
+});
+
+test('a member asks for production once, and reads it after the approval', async () => {
+  await press(member.page, 'Request access');
+  await member.page.getByLabel('Reason').fill('Repair <b>an order</b>');
+  await member.page.getByRole('button', { name: 'Send request' }).dblclick();
+  await lead.page.getByText('Repair <b>an order</b>').waitFor();
+  await lead.page.screenshot({ path: '/tmp/team-desktop.png', fullPage: true }); // SHOT
+  await press(lead.page, "Approve mia's access to shop-production");
+  await press(lead.page, 'Approve');
+  await lead.page.getByRole('row', { name: /Active/ }).waitFor();
+  await follow(member.page, '1 key');
+  await press(member.page, 'Show DB_HOST');
+  await member.page.getByText('db3').waitFor();
+  expect(denied).toEqual([]);
+});
+
+test('a lead invites a person, and sees what to replace after a removal', async () => {
+  const { page } = lead;
+  await press(page, 'Add a person');
+  await page.getByRole('textbox', { name: 'Name' }).fill('sam');
+  await press(page, 'Add');
+  await press(page, 'Show the invitation');
+  const link = await page.locator('dialog code').innerText();
+  await press(page, 'Done');
+  const sam = (await openPage()).page;
+  await sam.goto(link);
+  await sam.locator('input[autocomplete=new-password]').first().waitFor();
+  for (const input of await sam.locator('input[type=password]').all()) await input.fill(password);
+  await sam.locator('button[type=submit]').click();
+  await sam.getByText('You are a member of this team').waitFor();
+
+  await press(page, 'Remove sam');
+  await press(page, 'Remove');
+  await page.getByText('The entry of sam has changed').waitFor();
+  await press(page, 'Cancel');
+  await press(page, 'Remove mia');
+  await press(page, 'Remove');
+  await page.getByRole('region', { name: 'Replace' }).getByText('secret/shop/staging/orders').waitFor();
+});
+
+test('a derived policy and group are read-only', async () => {
+  const { page } = await openPage();
+  await logIn(page, node.rootToken);
+  for (const link of ['access/policy/team%2Fshop-dev', 'identity/group%2Fname/shop-leads']) {
+    await follow(page, 'Teams');
+    await page.goto(`${node.http}/ui/#/${link}`);
+    await page.getByText('This is read-only').waitFor();
+    await expect.poll(() => page.locator('.reading').count()).toBe(0);
+    expect(await page.getByRole('button', { name: /^(Save|Delete)$/ }).count()).toBe(0);
+  }
+});
