@@ -67,11 +67,7 @@ test('a member starts at her team, and compares the values that she may read', a
     .getByRole('row', { name: /^DB_HOST .* changed$/ })
     .waitFor();
   expect(await page.getByRole('dialog').innerText()).not.toMatch(/production|SEARCH_URL|db1/);
-  await page.screenshot({ path: '/tmp/team-compare.png' }); // SHOT
   await press(page, 'Done');
-  await page.setViewportSize({ width: 390, height: 800 }); // SHOT
-  await page.screenshot({ path: '/tmp/team-phone.png', fullPage: true }); // SHOT
-  await page.setViewportSize({ width: 1280, height: 800 }); // SHOT
 });
 
 test('a member meets no denial in the navigation or at a protected secret', async () => {
@@ -84,6 +80,10 @@ test('a member meets no denial in the navigation or at a protected secret', asyn
     await expect.poll(() => page.locator('.reading').count(), { timeout: 9_000 }).toBe(0);
   }
   await follow(page, 'Teams');
+  await follow(page, 'Certificates');
+  await follow(page, 'Issuers');
+  await page.getByText('Root', { exact: true }).first().waitFor();
+  await follow(page, 'Teams');
   await follow(page, 'shop-staging-orders');
   await page.getByText('Recent denials').waitFor();
   await follow(page, 'Teams');
@@ -95,7 +95,6 @@ test('a member asks for production once, and reads it after the approval', async
   await member.page.getByLabel('Reason').fill('Repair <b>an order</b>');
   await member.page.getByRole('button', { name: 'Send request' }).dblclick();
   await lead.page.getByText('Repair <b>an order</b>').waitFor();
-  await lead.page.screenshot({ path: '/tmp/team-desktop.png', fullPage: true }); // SHOT
   await press(lead.page, "Approve mia's access to shop-production");
   await press(lead.page, 'Approve');
   await lead.page.getByRole('row', { name: /Active/ }).waitFor();
@@ -139,4 +138,18 @@ test('a derived policy and group are read-only', async () => {
     await expect.poll(() => page.locator('.reading').count()).toBe(0);
     expect(await page.getByRole('button', { name: /^(Save|Delete)$/ }).count()).toBe(0);
   }
+});
+
+test('a team with 1,000 secrets costs a bounded number of requests, and no value is read', async () => {
+  const write = (at: number) => node.client.write(`secret/data/shop/dev/s${at}`, { data: { KEY: 'made-up' } });
+  for (let from = 1; from < 1_000; from += 111)
+    await Promise.all(Array.from({ length: 111 }, (_, at) => write(from + at)));
+  const { page } = lead;
+  const paths: string[] = [];
+  page.on('request', (request) => paths.push(new URL(request.url()).pathname));
+  await page.reload();
+  await page.getByText('Secrets 1 to 50 of 1,000').waitFor();
+  await page.getByRole('region', { name: 'Keys' }).waitFor();
+  expect(paths.filter((path) => path.startsWith('/v1/secret/')).length).toBeLessThan(160);
+  expect(paths.filter((path) => path.startsWith('/v1/secret/data/'))).toEqual([]);
 });
