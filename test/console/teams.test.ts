@@ -82,7 +82,7 @@ test('a member meets no denial in the navigation or at a protected secret', asyn
   await follow(page, 'Teams');
   await follow(page, 'Certificates');
   await follow(page, 'Issuers');
-  await page.getByText('Root', { exact: true }).first().waitFor();
+  await page.getByRole('columnheader', { name: 'Issuer' }).waitFor();
   await follow(page, 'Teams');
   await follow(page, 'shop-staging-orders');
   await page.getByText('Recent denials').waitFor();

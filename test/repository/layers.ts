@@ -112,6 +112,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'service/env-file/parse',
     'service/field-changes',
     'service/limits',
+    'service/team-names',
   ],
 
   storage: ['contract', 'core', 'net/concurrency-limiter', 'platform/files', 'platform/replace-file', 'seal'],

@@ -13,7 +13,9 @@ export function IssuersView({ mount, type }: { readonly mount: string; readonly 
   const session = useSession();
   const [query] = useQuery(`issuers ${mount}`, async (signal) => ({
     ...(await (type === 'pki' ? listIssuers : listSpiffeIssuers)(session.request, mount, signal)),
-    rotation: await readRotation(session.request, mount, signal),
+    rotation: session.permissions.can(`${mount}/rotation`, 'read')
+      ? await readRotation(session.request, mount, signal)
+      : undefined,
   }));
   return (
     <QueryResult query={query} resource="the issuers">
