@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs a PostgreSQL server for the guides, with the databases staging and production. It leaves other servers alone.
+# Runs a PostgreSQL server for the guides, with the databases dev, staging and production. It leaves others alone.
 set -euo pipefail
 cd "$(dirname "$0")"
 example=$PWD
@@ -21,11 +21,11 @@ case ${1:-} in
   start)
     [ -d data ] || control init -o '--username postgres --auth-local trust --auth-host scram-sha-256 --locale C --encoding UTF8'
     is_running || control start --log log -o "-h 127.0.0.1 -p $port -k $PWD" || { tail log >&2; exit 1; }
-    for name in staging production; do
+    for name in dev staging production; do
       [ -e $name.created ] || psql -X --quiet --host "$PWD" --port $port --set name=$name --file "$example/setup.sql" postgres postgres
       touch $name.created
     done
-    echo "PostgreSQL listens on 127.0.0.1:$port, with the databases staging and production."
+    echo "PostgreSQL listens on 127.0.0.1:$port, with the databases dev, staging and production."
     ;;
   delete)
     if is_running; then control stop; fi

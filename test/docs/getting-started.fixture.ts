@@ -32,11 +32,17 @@ await_output() {
   bash -c "$2"
   : > "$TMPDIR/$1.terminal"
 }
+answer() {
+  timeout ${waitTimeoutMs / 1_000} sh -c 'until grep -qs "$0" "$TMPDIR/screen"; do sleep 0.1; done' "$1"
+  echo "$2"
+}
 type_password() {
-  for prompt in 'New password' 'Repeat it'; do
-    timeout ${waitTimeoutMs / 1_000} sh -c 'until grep -qs "$0" "$TMPDIR/screen"; do sleep 0.1; done' "$prompt"
-    echo example-password
-  done | script -qefc "$1" "$TMPDIR/screen"
+  rm -f "$TMPDIR/screen"
+  {
+    [ -z "$2" ] || answer 'Your name' "$2"
+    answer 'New password' example-password
+    answer 'Repeat it' example-password
+  } | script -qefc "$1" "$TMPDIR/screen"
 }`;
 
 /** The steps that a page gives in prose. */
@@ -53,8 +59,9 @@ export function readGuides(root: string, name = 'first-secret.md'): readonly str
  * Runs the commands of `pages` with an empty home directory, and checks their sample output.
  *
  * @param root - The first working directory: a checkout, or an unpacked server archive.
+ * @returns What the commands printed, with the terminals that were stopped.
  */
-export async function followGuides(root: string, pages: string, path: string): Promise<void> {
+export async function followGuides(root: string, pages: string, path: string): Promise<string> {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'lockstep-start-'));
   const home = join(folder.path, 'home');
   const temporary = join(folder.path, 'tmp');
@@ -73,13 +80,16 @@ export async function followGuides(root: string, pages: string, path: string): P
   const child = spawn('bwrap', [...isolate, 'bash', script], { cwd: root, env, stdio: ['ignore', 'pipe', 'inherit'] });
   const [output, [code]] = await Promise.all([readText(child.stdout), once(child, 'close')]);
   assert.equal(code, 0, output.slice(-12_000));
+  return output;
 }
 
 function buildBlockStep(block: PageBlock): string {
   const { text, sample } = block;
   const terminal = /^# In the terminal (".+")/.exec(text)?.[1];
   if (terminal !== undefined) return `start_in ${terminal} ${quote(text)}\n${awaitOutput(terminal, sample)}`;
-  return getBlockScript(sample?.includes('New password') ? { ...block, text: `type_password ${quote(text)}` } : block);
+  if (!sample?.includes('New password')) return getBlockScript(block);
+  const name = /^Your name.*: (\w+)$/m.exec(sample)?.[1] ?? '';
+  return getBlockScript({ ...block, text: `type_password ${quote(text)} ${quote(name)}` });
 }
 
 function buildProseStep(step: string): readonly string[] {

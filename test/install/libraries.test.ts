@@ -98,7 +98,7 @@ beforeAll(async () => {
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
   await node.call('POST', 'sys/mounts/pki', { body: { type: 'pki' } });
   await node.call('POST', 'pki/root/generate/internal', { body: { common_name: 'Root', key_type: 'ec' } });
-  await node.call('POST', 'pki/roles/shop', { body: { allow_localhost: true, key_type: 'ec', ttl: '1h' } });
+  await node.call('POST', 'pki/roles/shop-dev', { body: { allow_localhost: true, key_type: 'ec', ttl: '1h' } });
   await node.call('POST', 'pki/roles/web', { body: { allow_any_name: true, key_type: 'ec', ttl: '1h' } });
 });
 afterAll(async () => {
