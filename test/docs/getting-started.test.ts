@@ -8,6 +8,9 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { followGuides, packageCaches, readGuides } from './getting-started.fixture.ts';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 
+/** Matches each line with a concept that a team does not need. */
+const advancedTerm = /^.*(polic(y|ies)|\bentit(y|ies)|owner record|access rule|\bmounts?\b|workload|spiffe).*$/gim;
+
 test('the guides in docs/start work in order, and print their samples', async () => {
   const pages = readGuides(repositoryRoot);
   expect(pages).toHaveLength(readdirSync(join(repositoryRoot, 'docs/start')).length);
@@ -21,5 +24,11 @@ test('the guides in docs/start work in order, and print their samples', async ()
   // The remaining steps have no network, so the application gets its driver from the checkout.
   const linkDriver = `mkdir node_modules; ln -s '${repositoryRoot}/node_modules/pg' node_modules`;
   const path = `${home.path}/.local/bin:${docCommandEnv.PATH}`;
-  await followGuides(repositoryRoot, steps.replace(/^npm install$/m, linkDriver), path);
+  const output = await followGuides(repositoryRoot, steps.replace(/^npm install$/m, linkDriver), path);
+
+  // The first two pages end where the third starts PostgreSQL.
+  const transcripts = output.slice(0, output.indexOf('PostgreSQL listens'));
+  expect(transcripts).toMatch(/Created dev, staging and production.*Who can.*Removed mia from shop/s);
+  expect(transcripts.match(advancedTerm)).toBeNull();
+  expect(pages.slice(0, 3).join('').match(advancedTerm)).toBeNull();
 });

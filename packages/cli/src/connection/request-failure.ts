@@ -133,7 +133,9 @@ function refusalHint(
 /** A node gives these reasons only for a valid token. */
 function explainedDenialHint(lines: readonly string[], subcode: string, settings: ClientSettings): string | undefined {
   const hasReason = subcode === '' && lines.some((line) => /permission denied(: |\n\* the token needs)/.test(line));
-  return hasReason ? describeTokenSource(settings) : undefined;
+  // A team's denial names the next step, which is not to ask an administrator.
+  const namesLeads = subcode === 'policy' && lines.some((line) => /permission denied: .*\bleads?\b/.test(line));
+  return hasReason || namesLeads ? describeTokenSource(settings) : undefined;
 }
 
 function denialHint(subcode: string, settings: ClientSettings): string {

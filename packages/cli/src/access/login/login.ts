@@ -71,9 +71,13 @@ export function buildLoginCommand(connect: SessionFactory): Command {
       )
         throw createLocalError('--login-path, --prompt and --from-env need --method');
       const isStored = options.store && options.tokenOnly !== true;
-      const { session, token, show } = await authenticate(connect, self, input, { ...options, store: isStored });
+      const { session, token, show, isBrief } = await authenticate(connect, self, input, { ...options, store: isStored });
       const store = isStored ? await storeToken(session, token) : undefined;
-      if (options.print && options.tokenOnly !== true && options.field === undefined && session.format === 'table')
+      const isTable =
+        options.print && options.tokenOnly !== true && options.field === undefined && session.format === 'table';
+      if (isTable && isBrief === true && store !== undefined)
+        return session.terminal.printError(`Success! You are logged in; the token is kept in ${store}.\n`);
+      if (isTable)
         session.terminal.printError(
           store === undefined
             ? 'Success! The token below was not stored.\n\n'
@@ -88,6 +92,8 @@ interface LoginResult {
   readonly session: CommandSession;
   readonly token: string;
   readonly show: (options: LoginOptions) => void;
+  /** Set for an invited person's login. Vault has no such login, so it need not print Vault's table. */
+  readonly isBrief?: boolean;
 }
 
 async function authenticate(
@@ -103,7 +109,7 @@ async function authenticate(
     const outer = connect(self, { context: '', ignoresStoredToken: true });
     const given = await readFields(outer, more, options);
     const { session, fields } = await acceptInvitation(outer, self.optsWithGlobals(), invitation, given);
-    return await logIn(session, fields, options);
+    return { ...(await logIn(session, fields, options)), isBrief: true };
   };
   if (first !== undefined && isUserInvitation(first)) return await accept(first);
   // With an invitation, --context names a context that does not exist yet.
@@ -125,7 +131,7 @@ async function authenticate(
     const password =
       fields['password'] ?? (await promptSecret({ session }, `Password of ${username}, or an invitation`));
     if (typeof password === 'string' && isUserInvitation(password)) return await accept(password);
-    return await logIn(session, { username, ...fields, password }, options);
+    return { ...(await logIn(session, { username, ...fields, password }, options)), isBrief: true };
   }
   const presented = await readToken(first?.replace(/^token=/, ''), terminal);
   if (isUserInvitation(presented)) return await accept(presented);

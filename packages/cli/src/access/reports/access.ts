@@ -1,5 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { LookupReport, PathReport, TightenReport, UnusedReport } from '@lockstep/reports/access-reports';
+import type { Team } from '@lockstep/reports/team-reports';
+import { getTeamPath, parseOwnedPath } from '@lockstep/service/team-names';
 import { type Command, Option } from 'commander';
 import {
   formatOutdatedReaders,
@@ -9,10 +11,11 @@ import {
   formatUnusedReport,
   selectShownRules,
 } from './format-reports.ts';
-import { readReport } from './read-report.ts';
+import { buildTeamUseColumns, formatTeamPathReport } from './format-team-report.ts';
+import { decodeReport, readReport } from './read-report.ts';
 import { createLimitOption, type LimitOption, printReport, readNameArgument, resolveLimit } from './report-command.ts';
 import { addDefaultCommand, command, type CommandSession, type SessionFactory } from '../../program/command.ts';
-import { createLocalError, runCheck } from '../../program/failure.ts';
+import { CliError, createLocalError, runCheck } from '../../program/failure.ts';
 import { replaceControlCharacters } from '../../program/output.ts';
 import { buildRequestCommands } from './request-commands.ts';
 import { createWaitOption, Wait, type WaitOptions } from '../../program/wait.ts';
@@ -20,6 +23,7 @@ import { createWaitOption, Wait, type WaitOptions } from '../../program/wait.ts'
 interface ReportOptions extends LimitOption {
   readonly since?: string;
   readonly kind?: string;
+  readonly verbose?: boolean;
 }
 
 /** Builds the `lockstep access` command, which prints the reports of `sys/access`. */
@@ -50,11 +54,16 @@ function show(connect: SessionFactory): Command {
       'a path, name, service, SPIFFE ID, accessor, database user or serial number; - reads a token from stdin',
     )
     .addOption(new Option('--kind <kind>', 'the meaning of an ambiguous name').choices(kinds))
+    .option('--verbose', "for a team's path, also show the groups, policies and logins")
     .action(async (argument: string, options: ReportOptions, self: Command) => {
       const session = connect(self);
       const name = await readNameArgument(session.terminal, argument);
       const report = await readAccessReport<LookupReport>(session, 'lookup', { name, copies: 'current' }, options);
-      if (report.kind === 'path') return printReport(session, report, formatPathReport(report));
+      if (report.kind === 'path') {
+        const team = await findSummarizedTeam(session, report, options);
+        const text = team === undefined ? formatPathReport(report) : formatTeamPathReport(report, team);
+        return printReport(session, report, text);
+      }
       const can = session.format === 'json' ? report.can : selectShownRules(report);
       printReport(session, { ...report, can }, formatPrincipalReport(report));
     });
@@ -99,6 +108,7 @@ function outdated(connect: SessionFactory): Command {
   )
     .argument('<path>', 'a secret in a KV version 2 mount')
     .addOption(createWaitOption('every recorded reader has the current version'))
+    .option('--verbose', "for a team's secret, also show each reader's login")
     .addHelpText(
       'after',
       '\nExits with 0 if there are none, 2 if there are some, 3 if the evidence is incomplete, and 1 on an error.',
@@ -123,7 +133,9 @@ function outdated(connect: SessionFactory): Command {
         const current = report.current_version;
         if (current === null)
           throw createLocalError(`there is no versioned secret at ${report.namespace}${report.path}`);
-        printReport(session, summary, formatOutdatedReaders(report, current));
+        const team = await findSummarizedTeam(session, report, options);
+        const buildColumns = team === undefined ? undefined : buildTeamUseColumns;
+        printReport(session, summary, formatOutdatedReaders(report, current, buildColumns));
         const { total = 0, gaps = [] } = report.copies ?? {};
         if (current.not_read_by.total + total > 0) return 'found';
         // The other gaps are permanent for a reviewer, who may read no secret, and after an old version is destroyed.
@@ -131,6 +143,24 @@ function outdated(connect: SessionFactory): Command {
         return report.evidence.is_complete && !report.is_restricted && !isInterrupted ? 'none' : 'unknown';
       });
     });
+}
+
+/** Returns the team that owns a report's path, unless the user wants the full report. */
+async function findSummarizedTeam(
+  { api, format }: CommandSession,
+  { path }: PathReport,
+  { verbose }: ReportOptions,
+): Promise<string | undefined> {
+  const owner = parseOwnedPath(path);
+  if (owner === undefined || verbose === true || format === 'json') return undefined;
+  try {
+    const { environments } = decodeReport<Team>(await api.forLookup().call('read', getTeamPath(owner.team)));
+    return Object.hasOwn(environments, owner.environment) ? owner.team : undefined;
+  } catch (error) {
+    // The path only looks like a team's, or the token is that of someone outside the team.
+    if (error instanceof CliError && [400, 403, 404].includes(error.status ?? 0)) return undefined;
+    throw error;
+  }
 }
 
 function describeOutdatedReaders({ current_version: version }: PathReport): string | undefined {

@@ -26,15 +26,13 @@ import {
 
 /** Formats who can use a path, and who did. */
 export function formatPathReport(report: PathReport): string {
-  const { can, did, current_version: current } = report;
+  const { can, did } = report;
   const name = report.namespace + report.display_path;
   return [
     formatLines([
       `${name}: ${formatCount(can.total, 'principal')} with access${summarizeIndirectAccess(report)}; ${summarizeUses(did)}${qualify(report)}.`,
       describePath(report),
-      current === null || current.not_read_by.total === 0
-        ? ''
-        : `${formatCount(current.not_read_by.total, 'earlier reader')} may still lack version ${current.version}. See lockstep access outdated.`,
+      formatLaggingReaders(report),
     ]),
     formatSection('Who did', did, buildUseColumns(name)),
     formatSection('Who can', can, grantColumns, ({ rules }) =>
@@ -49,6 +47,12 @@ export function formatPathReport(report: PathReport): string {
     formatCopies(report),
     formatLimits(report),
   ].join('');
+}
+
+export function formatLaggingReaders({ current_version: current }: PathReport): string {
+  if (current === null || current.not_read_by.total === 0) return '';
+  const readers = formatCount(current.not_read_by.total, 'earlier reader');
+  return `${readers} may still lack version ${current.version}. See lockstep access outdated.`;
 }
 
 const grantColumns: Columns<Omit<IndirectGrant, 'step'>> = {
@@ -81,7 +85,7 @@ function formatDestination({ to, namespace }: AccessStep): string {
 }
 
 /** Formats the callers that are not known to have read a secret's current version. */
-export function formatOutdatedReaders(report: PathReport, current: NonNullable<PathReport['current_version']>): string {
+export function formatOutdatedReaders(report: PathReport, current: NonNullable<PathReport['current_version']>, buildColumns: (subject: string) => Columns<ReportedUse> = buildUseColumns): string {
   const { version, created, not_read_by: readers } = current;
   const name = report.namespace + report.display_path;
   const subject = `version ${version} of ${name}, written ${formatTime(created)}`;
@@ -93,7 +97,7 @@ export function formatOutdatedReaders(report: PathReport, current: NonNullable<P
     formatLines([`${answer}${qualify(report)}.`]),
     formatRemainingValues(report),
     formatLines([describePath(report)]),
-    formatSection('Outdated readers', readers, { ...buildUseColumns(name), Capability: () => '' }),
+    formatSection('Outdated readers', readers, { ...buildColumns(name), Capability: () => '' }),
     `\n${formatEvidence(report)}`,
   ].join('');
 }
@@ -221,7 +225,7 @@ export function formatUsedPath({ namespace, display_path: path, is_merged: isMer
 }
 
 /** @param subject - The report's own path, which the rows do not repeat. */
-function buildUseColumns(subject?: string): Columns<ReportedUse> {
+export function buildUseColumns(subject?: string): Columns<ReportedUse> {
   return {
     'Last used': ({ last_used: time }) => formatTime(time),
     Capability: formatCapability,
@@ -236,13 +240,13 @@ function formatReadAt({ namespace, read_at: path }: ReportedUse): string {
   return `(read at ${path === '' ? 'another path' : namespace + path})`;
 }
 
-function summarizeUses({ items: [latest], total }: Page<ReportedUse>): string {
+export function summarizeUses({ items: [latest], total }: Page<ReportedUse>): string {
   if (latest === undefined) return 'no recorded use';
   return `${formatCount(total, 'recorded use')}, the last at ${formatTime(latest.last_used)}`;
 }
 
 /** Qualifies a report's first line, because a reader may stop there. */
-function qualify({ evidence, is_restricted: isRestricted }: Report): string {
+export function qualify({ evidence, is_restricted: isRestricted }: Report): string {
   const limits = [
     ...(evidence.is_complete ? [] : ['the record has gaps']),
     ...(isRestricted ? ['your token may not see everything'] : []),

@@ -59,26 +59,18 @@ const rateLimitRetriesMax = 30;
 export function buildClusterFileCommands(createSession: SessionFactory): readonly Command[] {
   const connect = (self: Command): CommandSession => adaptSession(createSession(self));
   return [
-    createFileCommand('plan', 'show what apply would change, and which callers it would deny').action(
-      async (options: FileOptions, self: Command) => {
+    createFileCommand('plan', 'show what apply would change, and which callers it would deny')
+      .option('--exit-code', 'only compare, and exit with 2 if anything differs, or with 1 on an error')
+      .action(async (options: FileOptions & { readonly exitCode?: boolean }, self: Command) => {
         const session = connect(self);
+        if (options.exitCode === true) return await checkDrift(session, options);
         const { steps } = await showPlan(session, options, 'plan');
         const lockout = await findCallerLockoutInPlan(session.api, steps);
         if (lockout !== undefined) session.terminal.printError(`Warning: ${lockout}\n`);
         requirePossibleSteps(steps);
-      },
-    ),
-    createFileCommand('drift', 'like plan, but exits with 2 if anything differs').action(
-      async (options: FileOptions, self: Command) => {
-        const session = connect(self);
-        await runCheck(session.exitWith, async () => {
-          const plan = await showPlan(session, options, 'drift');
-          const { steps, kept, warnings } = plan;
-          return steps.length + kept.length + warnings.length + listUndecided(plan, ['unknown']).length > 0
-            ? 'found'
-            : 'none';
-        });
-      },
+      }),
+    createFileCommand('drift', 'the same as plan --exit-code').action((options: FileOptions, self: Command) =>
+      checkDrift(connect(self), options),
     ),
     createFileCommand('apply', 'apply a cluster file; nothing is deleted without --prune')
       .option('-y, --yes', 'do not ask before deleting resources, denying callers or re-enabling entities')
@@ -162,6 +154,16 @@ function createFileCommand(name: string, summary: string): Command {
       '--keep-values',
       "keep the cluster's value of each write-only field that cannot be compared, until its declaration next changes",
     );
+}
+
+/** Prints how the cluster differs from the files, and sets the exit code. */
+async function checkDrift(session: CommandSession, options: FileOptions): Promise<void> {
+  await runCheck(session.exitWith, async () => {
+    const plan = await showPlan(session, options, 'drift');
+    const { steps, kept, warnings } = plan;
+    const count = steps.length + kept.length + warnings.length + listUndecided(plan, ['unknown']).length;
+    return count > 0 ? 'found' : 'none';
+  });
 }
 
 /** Builds and prints the plan for the files. */

@@ -389,3 +389,14 @@ test('one apply creates rotating CAs, also for a role that had no max_ttl', asyn
   await node.client.write('rotating/config/rotation', { enabled: false });
   await expectRepairedDrift({ objects: rotation }, 'enabled');
 });
+
+test('plan --exit-code exits with 2 for a difference, with 0 without one, and with 1 for an invalid file', async () => {
+  const file = { policies: { 'exit-code': 'path "a" { capabilities = ["read"] }' } };
+  expect(await lockstep('plan', file)).toMatchObject({ code: 0 });
+  const differing = await lockstep('plan --exit-code', file);
+  expect(differing).toMatchObject({ code: 2, out: expect.stringContaining('+ sys/policies/acl/exit-code') });
+  expect(await lockstep('drift', file)).toEqual(differing);
+  await lockstep('apply', file);
+  expect(await lockstep('plan --exit-code', file)).toEqual(noDrift);
+  expect(await lockstep('plan --exit-code', 'unknown: 1')).toMatchObject({ code: 1 });
+});

@@ -18,6 +18,7 @@ import { listDelegatingRecords } from './owner-records.ts';
 import { canonicalizeRequestTarget } from '../routing/canonicalize.ts';
 import { resolveEnabledMount } from '../routing/resolve-mount.ts';
 import type { Scope } from '../scope.ts';
+import { findEnvironmentOfName } from '../teams/find-team.ts';
 
 /** Returns a function that reports whether the group `owner` may pass some access on to its services. */
 export function createOwnerCheck(
@@ -83,7 +84,14 @@ export function resolveTarget(
 }
 
 /** Names what limits the needs of a group's services. `records` are those that have policies. */
-export function describeGrantor(owner: string, [record]: readonly OwnerRecord[]): string {
+export function describeGrantor(
+  runtime: Pick<PermissionSource, 'state'>,
+  scope: Scope,
+  owner: string,
+  [record]: readonly OwnerRecord[],
+): string {
+  if (findEnvironmentOfName(runtime, scope, owner) !== undefined && owner.split('-').length === 2)
+    return `the environment "${owner}"`;
   return record === undefined ? `the owner "${owner}"` : `the owner record ${getOwnerRecordPath(record.name)}`;
 }
 

@@ -148,7 +148,7 @@ export function listOwnerViolations(
 ): readonly ServiceError[] {
   const records = listDelegatingRecords(runtime, scope, owner);
   const acl = findGroupAcl(runtime, scope, owner, records);
-  const holder = describeGrantor(owner, records);
+  const holder = describeGrantor(runtime, scope, owner, records);
   if (typeof acl === 'string') return [new ServiceError(name, ['owner'], `is the group "${owner}", ${acl}`)];
   return needs.flatMap((need) => {
     const obstacle = findNeedObstacle(acl, resolveTarget(runtime, scope, need), need.capability);
