@@ -28,8 +28,9 @@ afterEach(() => node.close());
 /** Returns the stdout and stderr of a guide's commands. `prelude` runs before them. */
 async function runGuide(page: string, prelude = ''): Promise<string> {
   using home = mkdtempDisposableSync(join(tmpdir(), 'lockstep-access-page-'));
-  // These machines have AppRoles of their own. test/sequence has invited hosts.
-  const commands = extractShellScript(readGuidePage(`docs/access/${page}`)).replaceAll(/^lockstep host .*$/gm, '');
+  // These machines have AppRoles of their own. test/sequence has invited hosts, and a team with environments.
+  const text = readGuidePage(`docs/access/${page}`).replaceAll('secret/shop/production/', 'secret/shop/');
+  const commands = extractShellScript(text).replaceAll(/^lockstep host .*$/gm, '');
   const script = `exec 2>&1\nlockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n${prelude}\n${commands}`;
   const env = {
     ...docCommandEnv,

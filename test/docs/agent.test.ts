@@ -13,7 +13,9 @@ test('every command of docs/delivery/agent.md does what the page says', async ()
   const output = await site.runAsAdministrator(
     `exec 2>&1; trap 'kill $(jobs -p) 2> /dev/null || true' EXIT\n${script}`,
   );
-  expect(output).toMatch(/^shop-orders +delivered +spiffe:\/\/example.org\/service\/shop-orders$/m);
+  expect(output).toMatch(
+    /^shop-production-orders +delivered +spiffe:\/\/example.org\/service\/shop-production-orders$/m,
+  );
   expect(output).toContain('subscribed to changes');
   expect(output).not.toContain('"level":"warn"');
 });

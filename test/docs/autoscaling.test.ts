@@ -38,7 +38,9 @@ const follow = (heading: RegExp): Promise<string> =>
 
 async function tryEnrollAs(credentials: AwsCredentials): Promise<string> {
   const sts = new STSClient({ region: 'us-east-1', endpoint: aws.endpoint, credentials });
-  return (await tryEnroll(site.node.client, 'web', await signAwsLogin(sts, { serverId: 'lockstep.example.com' }))).text;
+  return (
+    await tryEnroll(site.node.client, 'shop-production', await signAwsLogin(sts, { serverId: 'lockstep.example.com' }))
+  ).text;
 }
 
 beforeEach((context) => context.skip(motoCommand === undefined, 'moto is not installed'));
@@ -78,12 +80,12 @@ test('an instance enrolls when its agent starts, stays out after a removal, and 
     await exited;
   });
   await site.run('lockstep agent status --config machine.conf --wait=60s');
-  expect(readFileSync(join(site.folder, 'run/shop-orders/env'), 'utf8')).toContain('example');
+  expect(readFileSync(join(site.folder, 'run/shop-production-orders/env'), 'utf8')).toContain('example');
   await follow(/^3\./);
-  expect(await follow(/^Keep a machine out/)).toMatch(new RegExp(`${instanceId} +web\\n+Success!`));
+  expect(await follow(/^Keep a machine out/)).toMatch(new RegExp(`${instanceId} +shop-production\\n+Success!`));
   await expect
     .poll(() => site.runAsAdministrator('lockstep host list'), { interval: 1_000 })
-    .toContain('shop-orders (delivered');
+    .toContain('shop-production-orders (delivered');
 });
 
 test("the containment of a host does not block the login name that its IAM role's instances share", async () => {
@@ -111,7 +113,9 @@ test('the files for a JWT and a certificate apply, and an export has the rule', 
   await site.runAsAdministrator('lockstep apply -f autoscaling-jwt.yaml');
   const google = { compute_engine: { instance_id: '4711' } };
   const jwt = site.signJwt({ aud: 'lockstep.example.com', email: 'web@acme.iam.gserviceaccount.com', google });
-  expect((await tryEnroll(site.node.client, 'web', { jwt })).text).toContain('"name":"4711"');
+  expect((await tryEnroll(site.node.client, 'shop-production', { jwt })).text).toContain('"name":"4711"');
   await site.runAsAdministrator('lockstep apply -f autoscaling-cert.yaml');
-  expect(await site.runAsAdministrator('lockstep export')).toMatch(/sys\/enrollment-rules\/web:\s+auth_mount: cert/);
+  expect(await site.runAsAdministrator('lockstep export')).toMatch(
+    /sys\/enrollment-rules\/shop-production:\s+auth_mount: cert/,
+  );
 });

@@ -61,13 +61,17 @@ test('every command of docs/delivery/run.md does what the page says', async () =
   await expect.poll(() => cluster.listLeases(path)).toEqual([]);
 });
 
+test('every command of docs/reference/mapping-files.md does what the page says', async () => {
+  const path = await cluster.createRole('orders');
+  await runPage(readPage('docs/reference/mapping-files.md'), mkdtempSync(join(folder, 'mappings-')));
+  await expect.poll(() => cluster.listLeases(path)).toEqual([]);
+});
+
 test('every command of docs/delivery/relay.md does what the page says', async () => {
   const path = await cluster.createRole('orders');
   const ports = await reservePorts();
   await runPage(
     readPage('docs/delivery/relay.md').replaceAll('5433', `${ports.http}`).replaceAll('9187', `${ports.grpc}`),
-    // run.md has left a .lockstep-env in the shared folder.
-    mkdtempSync(join(folder, 'relay-')),
   );
   await expect.poll(() => cluster.listLeases(path)).toEqual([]);
 });

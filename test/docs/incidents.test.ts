@@ -7,7 +7,7 @@ import type { TestClient } from '../support/test-client.ts';
 import { listBlocks, omitSamples } from './page-commands.ts';
 import { ServiceSite } from './service-site.fixture.ts';
 
-const secrets = { DB: 'secret/shop/db' };
+const secrets = { DB: 'secret/shop/production/db' };
 let site: ServiceSite;
 let root: TestClient;
 let mia: string;
@@ -21,7 +21,7 @@ async function logIn(path: string, body: { readonly [field: string]: unknown } =
 }
 
 const readAs = async (token: string, name = 'db'): Promise<number> =>
-  (await site.node.call('GET', `secret/data/shop/${name}`, { token })).status;
+  (await site.node.call('GET', `secret/data/shop/production/${name}`, { token })).status;
 
 const readStatus = async (principal: string): Promise<ContainmentStatus> =>
   (await root.send('POST', 'sys/containment/status', { principal }))['data'] as ContainmentStatus;
@@ -33,13 +33,15 @@ async function runAgent(host: string): Promise<string> {
     lockstep agent -config ${host}/agent.yaml >&2 &
     trap "kill $!; wait" EXIT
     lockstep agent status -config ${host}/agent.yaml -wait=90s >&2
-    cat ${host}/run/shop-orders/token`);
+    cat ${host}/run/shop-production-orders/token`);
   return token.trim();
 }
 
 /** Follows the sections of a guide with this site's secrets. */
 async function follow(name: string, heading: RegExp, edit = (text: string): string => text): Promise<string> {
-  const page = site.readSections(`docs/access/${name}.md`, heading).replaceAll('secret/billing/', 'secret/shop/');
+  const page = site
+    .readSections(`docs/access/${name}.md`, heading)
+    .replaceAll('secret/billing/', 'secret/shop/production/');
   return await site.follow(omitSamples(edit(page)), (script) => site.run(`${selectToken}\n${script}`));
 }
 
@@ -68,12 +70,12 @@ beforeAll(async () => {
   await site.prepare(runAsMia);
   await runAsMia(`for host in web-1 web-2; do
     mkdir $host && echo 'directory: run' > $host/agent.yaml
-    lockstep host invite -group web $host | lockstep agent enroll -config $host/agent.yaml -service shop-orders
+    lockstep host invite -group shop-production $host | lockstep agent enroll -config $host/agent.yaml -service shop-production-orders
   done`);
   const ann = root.with({ token: await logIn('userpass/login/ann') });
-  for (const name of ['db', 'bank']) await ann.write(`secret/data/shop/${name}`, { data: { key: 'old' } });
-  const files = { 'tls.pem': { from: 'pki/issue/shop', common_name: 'shop.example.com', format: 'pem' } };
-  await ann.write('sys/services/shop-orders', { owner: 'shop', runs_on: { hosts: 'web' }, env: secrets, files });
+  for (const name of ['db', 'bank']) await ann.write(`secret/data/shop/production/${name}`, { data: { key: 'old' } });
+  const files = { 'tls.pem': { from: 'pki/issue/shop-production', common_name: 'shop.example.com', format: 'pem' } };
+  await ann.write('sys/services/shop-production-orders', { env: secrets, files });
 });
 afterAll(() => site.close());
 
@@ -83,12 +85,12 @@ test.each(['live', 'revoked'])('a %s token is blocked, and its secret and servic
   expect(await readAs(token, 'bank')).toBe(200);
   if (state === 'revoked') await root.with({ token }).write('auth/token/revoke-self');
   await site.run(`echo ${token} > leaked-token`);
-  expect(await follow('leaked-token', /^1\./)).toMatch(/secret\/shop\/bank +NOT written since the block/);
+  expect(await follow('leaked-token', /^1\./)).toMatch(/secret\/shop\/production\/bank +NOT written since the block/);
   site.node.advance(2_000);
-  expect(await follow('leaked-token', /^2\./)).toMatch(/secret\/shop\/bank +written after the block/);
+  expect(await follow('leaked-token', /^2\./)).toMatch(/secret\/shop\/production\/bank +written after the block/);
   // Ann declared the service in the hour before this login.
   expect((await readExport('incident.json')).review.items).toContainEqual(
-    expect.objectContaining({ path: 'sys/services/shop-orders', place: 'hosts web' }),
+    expect.objectContaining({ path: 'sys/services/shop-production-orders', place: 'hosts shop-production' }),
   );
   expect(await readAs(token)).toBe(403);
 });
@@ -97,7 +99,9 @@ test('the colleague who created the CA and invited the hosts is offboarded witho
   const running = await runAgent('web-2');
   await follow('departed-colleague', /^[12]\./);
   const changes = (await readStatus('mia')).review.items.map(({ path }) => path);
-  expect(changes).toEqual(expect.arrayContaining(['pki/root/generate/internal', 'sys/hosts/groups/web/invite']));
+  expect(changes).toEqual(
+    expect.arrayContaining(['pki/root/generate/internal', 'sys/hosts/groups/shop-production/invite']),
+  );
   await site.runAsAdministrator('lockstep delete auth/userpass/users/mia');
   await follow('departed-colleague', /^4\./);
   expect((await readExport('offboarding.json')).revoked.certificates).toBe(0);
@@ -105,21 +109,27 @@ test('the colleague who created the CA and invited the hosts is offboarded witho
 });
 
 test('the thief of an invitation stays refused after the host is released and removed', async () => {
-  const invitation = await root.write('sys/hosts/groups/web/invite', { name: 'web-3' }, 'data.wrapping_token');
+  const invitation = await root.write(
+    'sys/hosts/groups/shop-production/invite',
+    { name: 'web-3' },
+    'data.wrapping_token',
+  );
   const { role_id, secret_id } = Object(
     (await root.with({ token: invitation }).send('POST', 'sys/wrapping/unwrap', {}))['data'],
   );
   const thief = await logInOnHost(
     root.with({ token: await logIn('approle/login', { role_id, secret_id }) }),
-    'web',
-    'shop-orders',
+    'shop-production',
+    'shop-production-orders',
   );
-  await thief.send('GET', 'secret/data/shop/db');
+  await thief.send('GET', 'secret/data/shop/production/db');
   const output = await follow('stolen-host', /^[1-3]\./, (page) =>
-    page.replaceAll('web-1', 'web-3').replaceAll('shop/orders', 'shop/db'),
+    page.replaceAll('web-1', 'web-3').replaceAll('production/orders', 'production/db'),
   );
-  expect(output).toMatch(/^Replace +secret\/shop\/db +NOT written.*^Replace +secret\/shop\/db +written after/ms);
-  expect(output).toMatch(/^Valid elsewhere +spiffe\/role\/hosts-web\/mintjwt +until /m);
-  await expect(thief.send('GET', 'secret/data/shop/db')).rejects.toThrow('permission denied');
+  expect(output).toMatch(
+    /^Replace +secret\/shop\/production\/db +NOT written.*^Replace +secret\/shop\/production\/db +written after/ms,
+  );
+  expect(output).toMatch(/^Valid elsewhere +spiffe\/role\/hosts-shop-production\/mintjwt +until /m);
+  await expect(thief.send('GET', 'secret/data/shop/production/db')).rejects.toThrow('permission denied');
   await expect(logIn('approle/login', { role_id, secret_id })).rejects.toThrow('invalid role or secret ID');
 });

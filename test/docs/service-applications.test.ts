@@ -1,4 +1,4 @@
-// Applies the definitions of docs/services/applications.md as a member of the team, and checks what each application
+// Applies the definitions of docs/services/applications.md as a lead of the team, and checks what each application
 // gets.
 import { spawn } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
@@ -16,9 +16,9 @@ let site: ServiceSite;
 let web: HostMachine;
 let jobs: HostMachine;
 
-const put = (name: string, data: object) => site.node.data('POST', `secret/data/shop/${name}`, { data });
+const put = (name: string, data: object) => site.node.data('POST', `secret/data/shop/production/${name}`, { data });
 const runIn = async (host: HostMachine, name: string, script: string): Promise<string> =>
-  (await site.run(`cd ${host.folder}/run/shop-${name}; . ./env; ${script}`)).trim();
+  (await site.run(`cd ${host.folder}/run/shop-production-${name}; . ./env; ${script}`)).trim();
 const selectUser = (url: string): string => `psql -Atc 'SELECT current_user' "${url}"`;
 const logInAs = (user: string, secret: string): string =>
   selectUser(`host=127.0.0.1 port=${site.postgresql.port} dbname=postgres user=${user} password=${secret}`);
@@ -26,10 +26,13 @@ const logInAs = (user: string, secret: string): string =>
 async function startHost(group: string, names: readonly string[]): Promise<HostMachine> {
   const host = cleanup.use(await HostMachine.enrollIn(site.node, group, `${group}-1`));
   const reload = ['sh', '-c', `cd ${site.folder}; [ ! -f pgbouncer.pid ] || kill -HUP $(cat pgbouncer.pid)`];
-  const services = names.map((name) => [`shop-${name}`, name === 'pgbouncer' ? { reload, user: 'daemon' } : {}]);
+  const services = names.map((name) => [
+    `shop-production-${name}`,
+    name === 'pgbouncer' ? { reload, user: 'daemon' } : {},
+  ]);
   configureAgent(host, { services: Object.fromEntries(services) });
   await host.startAgent();
-  for (const name of names) await waitForService(host, `shop-${name}`, isReady);
+  for (const name of names) await waitForService(host, `shop-production-${name}`, isReady);
   return host;
 }
 
@@ -43,8 +46,8 @@ beforeAll(async () => {
   await site.node.data('POST', 'sys/policies/password/special', { policy });
   await site.node.data('POST', 'database/config/shop', { password_policy: 'special' });
   await site.runAsAdministrator(`
-    sed -i 's|hosts: web|hosts: [web, jobs]|; \\|"pki/issue/shop"|{p;s|pki/issue|transit/+|}' team-shop.yaml
-    lockstep apply -f team-shop.yaml`);
+    echo 'path "transit/+/shop" { capabilities = ["update"] }' | lockstep policy write transit -
+    lockstep team set shop production --policy transit`);
   await put('django', { key: password });
   await put('mastodon', { SECRET_KEY_BASE: password, DB_USER: 'overridden' });
   await put('grafana', { admin_password: password });
@@ -55,8 +58,11 @@ beforeAll(async () => {
     site.readPage('docs/services/applications.md').replace('host=db.example.com dbname=shop', database),
   );
   await site.run('lockstep apply -f variables.yaml -f files.yaml');
-  web = await startHost('web', 'django rails mastodon airflow grafana keycloak spring pgbouncer web'.split(' '));
-  jobs = await startHost('jobs', ['mastodon', 'airflow']);
+  web = await startHost(
+    'shop-production',
+    'django rails mastodon airflow grafana keycloak spring pgbouncer web'.split(' '),
+  );
+  jobs = await startHost('shop-production-jobs', ['mastodon', 'airflow']);
 });
 
 test('a second plan finds no difference', async () => {
@@ -73,7 +79,7 @@ test("Rails encrypts with the service's token, and not with an inherited one", a
   const SCRIPT = `${selectUser('$DATABASE_URL')}; echo $RAILS_ENV$LOCKSTEP_TOKEN
     vault write -field=ciphertext transit/encrypt/shop plaintext=YQ== | vault write -field=plaintext transit/decrypt/shop ciphertext=-
     ! vault read transit/keys/shop`;
-  const line = `lockstep run -service shop-rails -agent-config ${web.configFile} -keep-token -- sh -ec "$SCRIPT"`;
+  const line = `lockstep run -service shop-production-rails -agent-config ${web.configFile} -keep-token -- sh -ec "$SCRIPT"`;
   const inherited = { LOCKSTEP_TOKEN: site.node.rootToken, VAULT_TOKEN: site.node.rootToken };
   expect(await site.run(line, { SCRIPT, ...inherited })).toMatch(/^v-.*\nproduction\nYQ==$/);
 });
@@ -94,7 +100,7 @@ test('Grafana gets its prefixed variables', async () => {
 
 test('Terraform gets its variable in the declared environment only', async () => {
   const runJob = (environment: string): Promise<string> =>
-    site.run('lockstep run -service shop-terraform -- printenv TF_VAR_api_token', {
+    site.run('lockstep run -service shop-production-terraform -- printenv TF_VAR_api_token', {
       ACTIONS_ID_TOKEN_REQUEST_URL: `${site.issuer}/token`,
       ACTIONS_ID_TOKEN_REQUEST_TOKEN: `repository=acme/shop&ref=refs/heads/main&environment=${environment}`,
     });
@@ -104,8 +110,8 @@ test('Terraform gets its variable in the declared environment only', async () =>
 
 test('Keycloak gets an account, and a certificate with its key', async () => {
   expect(await runIn(web, 'keycloak', logInAs('$KC_DB_USERNAME', '$KC_DB_PASSWORD'))).toMatch(/^v-/);
-  const key = createPrivateKey(web.read('run/shop-keycloak/tls.key'));
-  expect(new X509Certificate(web.read('run/shop-keycloak/tls.crt')).checkPrivateKey(key)).toBe(true);
+  const key = createPrivateKey(web.read('run/shop-production-keycloak/tls.key'));
+  expect(new X509Certificate(web.read('run/shop-production-keycloak/tls.crt')).checkPrivateKey(key)).toBe(true);
 });
 
 test('Spring Boot gets a file for each property, and a key store', async () => {
@@ -127,7 +133,7 @@ test("nginx gets a certificate that names its issuer's CRL", async () => {
 
 test('PgBouncer serves a client with its own account, and follows a changed password', async () => {
   const { http: port } = await reservePorts();
-  const directory = join(web.folder, 'run/shop-pgbouncer');
+  const directory = join(web.folder, 'run/shop-production-pgbouncer');
   const config = join(web.folder, 'pgbouncer.ini');
   const settings = [
     'user = daemon',
@@ -152,7 +158,7 @@ test('PgBouncer serves a client with its own account, and follows a changed pass
 test('a removed host group loses its account, and the remaining group keeps its own', async () => {
   const logIn = (host: HostMachine): Promise<string> => runIn(host, 'mastodon', logInAs('$DB_USER', '$DB_PASS'));
   const accounts = [await logIn(web), await logIn(jobs)];
-  await site.run("sed -i 's/web, jobs/web/' variables.yaml; lockstep apply -yes -f variables.yaml");
+  await site.run("sed -i 's/, shop-production-jobs//' variables.yaml; lockstep apply -yes -f variables.yaml");
   await expect
     .poll(() => site.postgresql.query('SELECT rolname FROM pg_roles WHERE rolname IN ($1, $2)', accounts))
     .toEqual([{ rolname: accounts[0] }]);

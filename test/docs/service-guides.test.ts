@@ -30,34 +30,36 @@ test.each(['vm', 'nginx', 'api-key', 'kubernetes', 'ci'])('%s.md has three steps
 });
 
 test("the README's service receives a key and a database account", async () => {
-  // This cluster has only one environment.
-  await site.follow(site.readPage('README.md').replace('shop/production', 'shop/orders').replace('-production', ''));
+  await site.follow(site.readPage('README.md'));
   const output = await site.run(`
-    lockstep kv put secret/shop/orders key=example
-    lockstep apply -f orders.yaml
-    lockstep run --service shop-orders -- printenv API_KEY DB_USERNAME`);
+    lockstep kv put secret/shop/production/orders API_KEY=example
+    lockstep apply --env production
+    lockstep run --env production -- sh -c 'printenv API_KEY; psql -XAtc "SELECT session_user" "$DATABASE_URL"'
+    rm lockstep.yaml`);
   expect(output).toMatch(/^example\nv-/m);
-  await site.run('lockstep service delete shop-orders');
+  await site.run('lockstep service delete shop-production-orders');
 });
 
-test("a member can patch, delete, undelete and list the team's secrets", async () => {
+test("a lead can patch, delete, undelete and list the team's secrets", async () => {
   const output = await site.run(`
-    lockstep kv put secret/shop/old a=1
-    lockstep kv patch secret/shop/old b=2
-    lockstep kv delete secret/shop/old
-    lockstep kv undelete -versions=2 secret/shop/old
-    lockstep kv list secret/shop`);
+    lockstep kv put secret/shop/production/old a=1
+    lockstep kv patch secret/shop/production/old b=2
+    lockstep kv delete secret/shop/production/old
+    lockstep kv undelete -versions=2 secret/shop/production/old
+    lockstep kv list secret/shop/production`);
   expect(output).toMatch(/^old$/m);
 });
 
-test("a member's migration creates a table that outlives its account, and that the application can use but not drop", async () => {
+test("a lead's migration creates a table that outlives its account, and that the application can use but not drop", async () => {
   const query = (role: string, sql: string): Promise<string> =>
     site.run(`lockstep run --env PGUSER=database/creds/${role}#username --env PGPASSWORD=database/creds/${role}#password -- \
       psql -qAt -h 127.0.0.1 -p ${site.postgresql.port} -c '${sql}' postgres`);
-  const account = (await query('shop-migrate', 'CREATE TABLE orders (id serial); SELECT session_user')).trim();
+  const account = (
+    await query('shop-production-migrate', 'CREATE TABLE orders (id serial); SELECT session_user')
+  ).trim();
   await expect.poll(() => site.postgresql.query('SELECT FROM pg_roles WHERE rolname = $1', [account])).toEqual([]);
-  expect(await query('shop', 'INSERT INTO orders DEFAULT VALUES RETURNING id')).toBe('1\n');
-  await expect(query('shop', 'DROP TABLE orders')).rejects.toThrow('must be owner');
+  expect(await query('shop-production', 'INSERT INTO orders DEFAULT VALUES RETURNING id')).toBe('1\n');
+  await expect(query('shop-production', 'DROP TABLE orders')).rejects.toThrow('must be owner');
 });
 
 test('a member deploys and changes a secret that she cannot read', async () => {
@@ -87,7 +89,7 @@ describe('a CI job', () => {
       });
     expect(await runOn('main')).toBe('example\n');
     await expect(runOn('other')).rejects.toThrow('cannot log in');
-    expect(await site.run('lockstep service status shop-deploy')).toMatch(/Recent denials[^]*login/);
+    expect(await site.run('lockstep service status shop-production-deploy')).toMatch(/Recent denials[^]*login/);
   });
 
   test('gets its secret in GitLab CI, on the declared branch only', async () => {
@@ -127,11 +129,11 @@ describe('on a host', () => {
 
   test('check and status find the service on its host', async () => {
     // The changed service only has a warning until its host reports. It can then fail, because it is still starting.
-    const checkNginx = (): Promise<string> => site.run('lockstep service check shop-web');
+    const checkNginx = (): Promise<string> => site.run('lockstep service check shop-production-web');
     await expect.poll(checkNginx, { interval: 1_000 }).toContain('has all that it needs');
     await expect.poll(() => site.run('lockstep service check'), { interval: 1_000 }).toContain(': 0 failed');
     const output = await site.follow(readSections('diagnose', /^Check/));
-    expect(output).toContain('shop-orders has all that it needs.');
+    expect(output).toContain('shop-production-orders has all that it needs.');
     expect(output).toMatch(/web-1 .* healthy/);
   });
 
@@ -146,8 +148,8 @@ describe('on a host', () => {
     await site.follow(section);
     await site.runAsAdministrator('lockstep apply -f rollout-role.yaml');
     await site.run(`
-      lockstep kv put secret/shop/release version=1
-      sed -i 's|^    env:$|&\\n      RELEASE: secret/shop/release|' orders.yaml
+      lockstep kv put secret/shop/production/release version=1
+      sed -i 's|^    env:$|&\\n      RELEASE: secret/shop/production/release|' orders.yaml
       lockstep apply -f orders.yaml -f release.yaml
       echo 'echo "migrated as $DB_USERNAME"' > migrate; chmod +x migrate`);
     const runJob = (script: string, branch = 'main'): Promise<string> =>
@@ -161,42 +163,45 @@ describe('on a host', () => {
       });
     const steps: readonly { readonly run: string }[] = parseYaml(listBlocks(section).at(-1)?.text ?? '');
     const output = await runJob(steps.map(({ run }) => run).join('\n'));
-    expect(output).toMatch(/^migrated as v-.*The rollout of shop-orders is complete/s);
-    expect(await site.runOnHost('cat $(find /run -path "*/shop-orders/env")')).toMatch(/RELEASE_VERSION=.?c0ffee/);
+    expect(output).toMatch(/^migrated as v-.*The rollout of shop-production-orders is complete/s);
+    expect(await site.runOnHost('cat $(find /run -path "*/shop-production-orders/env")')).toMatch(
+      /RELEASE_VERSION=.?c0ffee/,
+    );
 
     const wait = steps.at(-1)?.run ?? '';
     await expect(runJob(wait, 'other')).rejects.toThrow('cannot log in');
     await expect(runJob(wait.replace('--wait=10m', '--now'))).rejects.toThrow('permission denied');
-    await expect(runJob(wait.replace(/--login \S+/, '--service shop-release'))).rejects.toThrow('docs/services/ci.md');
+    await expect(runJob(wait.replace(/--login \S+/, '--service shop-production-release'))).rejects.toThrow(
+      'docs/services/ci.md',
+    );
   });
 
   test('a unit follows a definition that gains its first relay, and then loses it', async () => {
-    const define = (env: object) =>
-      site.node.client.write('sys/services/shop-late', { owner: 'shop', runs_on: { hosts: 'web' }, env });
+    const define = (env: object) => site.node.client.write('sys/services/shop-production-late', { env });
     const readLastStart = async (): Promise<string | undefined> =>
       (await site.runOnHost('cat /var/log/journal')).match(/(?<=^late: ).*/gm)?.at(-1);
-    const API = 'secret/shop/orders';
+    const API = 'secret/shop/production/orders';
     await define({ API });
     await site.runOnHost(`echo 'echo "late: \${DATABASE_URL-none}"; exec sleep 600' > /opt/late
-      lockstep agent add-service shop-late -- sh /opt/late`);
+      lockstep agent add-service shop-production-late -- sh /opt/late`);
     expect(await readLastStart()).toBe('none');
-    await define({ API, DATABASE_URL: { relay: 'database/creds/shop' } });
+    await define({ API, DATABASE_URL: { relay: 'database/creds/shop-production' } });
     await expect.poll(readLastStart, { interval: 500 }).toMatch(/^postgresql:/);
     await define({ API });
     await expect.poll(readLastStart, { interval: 500 }).toBe('none');
   });
 
   test('add-service refuses a program that soon exits or fails its check, and gives its user a home', async () => {
-    const add = (args: string) => site.runOnHost(`lockstep agent add-service shop-orders ${args}`);
+    const add = (args: string) => site.runOnHost(`lockstep agent add-service shop-production-orders ${args}`);
     await expect(add('-- sleep 6')).rejects.toThrow(/exited after|not ready/);
     // This check passes only once.
     await expect(add("--health='mkdir /run/checked' -- sleep 60")).rejects.toThrow('health: sh exited with status 1');
-    expect(await site.runOnHost('stat -c %U ~shop-orders')).toContain('shop-orders');
+    expect(await site.runOnHost('stat -c %U ~shop-production-orders')).toContain('shop-production-orders');
   });
 
   test('a job calls an API through nginx with a key that it cannot read or redirect', async () => {
     const { http: apiPort, grpc: proxyPort } = await reservePorts();
-    const issued = await site.node.client.write('pki/issue/shop', { common_name: 'shop.example.com' });
+    const issued = await site.node.client.write('pki/issue/shop-production', { common_name: 'shop.example.com' });
     const requests: string[] = [];
     const identity = { cert: String(issued['certificate']), key: String(issued['private_key']) };
     const api = createServer(identity, ({ url, headers }, response) => {
@@ -221,11 +226,11 @@ describe('on a host', () => {
       expect(await send(options)).toBe('403');
     expect(requests).toEqual([`${host}${path} Bearer sk-example`, `${host}${path} Bearer sk-example`]);
 
-    await site.run(`lockstep kv put secret/shop/ai key='new"; return 500; #'`);
+    await site.run(`lockstep kv put secret/shop/production/ai key='new"; return 500; #'`);
     const readLastRequest = (): Promise<unknown> => send(`-d '' ${proxy}${path}`).then(() => requests.at(-1));
     await expect.poll(readLastRequest, { interval: 500 }).toBe(`${host}${path} Bearer new"; return 500; #`);
 
-    const { certificate, private_key } = await site.node.client.write('pki/issue/shop', {
+    const { certificate, private_key } = await site.node.client.write('pki/issue/shop-production', {
       common_name: 'www.shop.example.com',
     });
     api.setSecureContext({ cert: String(certificate), key: String(private_key) });
@@ -239,7 +244,7 @@ describe('on a host', () => {
   });
 });
 
-test('a member compares two environments, and sees what production lacks before its deployment', async () => {
+test('a lead compares two namespaces, and sees what the second lacks before its deployment', async () => {
   const [prepare = '', logIn = '', compare = ''] = listBlocks(readSections('diagnose', /^Compare/)).map(
     ({ text }) => text,
   );
@@ -248,15 +253,13 @@ test('a member compares two environments, and sees what production lacks before 
     ${prepare}`);
   await site.run(`
     ${logIn.replace('invitation"', '$& password=ann-password')}
-    echo 'services: { shop-a: { owner: shop, runs_on: { hosts: web }, env: { A: secret/shop/a } } }' > a.yaml
-    lockstep kv put -context=staging secret/shop/a key=1
-    lockstep apply -context=staging -f a.yaml`);
+    echo 'services: { shop-dev-a: { env: { A: secret/shop/dev/a } } }' > a.yaml
+    lockstep kv put -context=eu secret/shop/dev/a key=1
+    lockstep apply -context=eu -f a.yaml`);
   await expect(site.run(compare)).rejects.toMatchObject({
     code: 2,
-    stdout: expect.stringMatching(/secret\/shop\/a +the secret does not exist.*key/),
+    stdout: expect.stringMatching(/secret\/shop\/dev\/a +the secret does not exist.*key/),
   });
-  await site.run(
-    'lockstep kv put -context=production secret/shop/a key=2; lockstep apply -context=production -f a.yaml',
-  );
-  expect(await site.run(compare)).toContain('production: lacks nothing');
+  await site.run('lockstep kv put -context=us secret/shop/dev/a key=2; lockstep apply -context=us -f a.yaml');
+  expect(await site.run(compare)).toContain('us: lacks nothing');
 });

@@ -86,12 +86,18 @@ export class ServiceSite {
       .join('\n');
   }
 
-  /** Follows prepare.md without the hosts, and logs in as the team's only member, Ann, whose password is `example`. */
+  /** Follows prepare.md without the hosts, and logs in as the team's lead Ann, whose password is `example`. */
   async prepare(run = (script: string): Promise<string> => this.runAsAdministrator(script)): Promise<void> {
-    const page = this.readSections('docs/services/prepare.md', /^([23]\.|Connect other)/);
+    const readSteps = (heading: RegExp): string => this.readSections('docs/services/prepare.md', heading);
     await run('lockstep config new --no-cluster --trust-domain=example.org');
-    await this.follow(page.replace('ann,mia', 'ann --gitlab=acme/shop@main').replaceAll('lockstep apply -f .', ''));
-    await run('lockstep apply -f .; lockstep write auth/userpass/users/ann password=example');
+    await this.follow(readSteps(/^(2\.|Connect other)/).replaceAll('lockstep apply -f .', ''));
+    await run('lockstep apply -f .');
+    await this.follow(readSteps(/^3\./).replace('--github', '--gitlab=acme/shop@main --github'), run);
+    await run(`
+      lockstep write auth/userpass/users/ann password=example
+      echo 'identity: { entities/ann: { aliases: { auth/userpass: ann } } }' > ann.yaml
+      lockstep apply -f ann.yaml
+      lockstep team add shop ann --lead`);
     await this.run('lockstep login --no-print --method=userpass username=ann password=example');
   }
 
@@ -156,7 +162,9 @@ export class ServiceSite {
       'etc/systemd/system/nginx.service': '[Service]\nExecStart=nginx\nExecReload=nginx -s reload\n',
     };
     for (const [file, text] of Object.entries(files)) writeFileSync(join(root, file), text, { mode: 0o755 });
-    await this.runAsAdministrator('lockstep host invite --group web web-1 | ssh root@web-1 lockstep agent enroll');
+    await this.runAsAdministrator(
+      'lockstep host invite --group shop-production web-1 | ssh root@web-1 lockstep agent enroll',
+    );
     await this.runOnHost('systemctl enable --now lockstep-agent && lockstep agent status --wait=60s');
   }
 

@@ -406,10 +406,11 @@ test("revokes a deleted pod's leases and token, and leaves no mount", async () =
 
 test('mounts the volumes of docs/services/kubernetes.md, with which its sidecar reaches the database', async () => {
   await bash(`cd; kubectl -n shop create configmap lockstep-ca --from-file=ca.crt=${lockstep.caFile}
-    lockstep config new --folder=shop --no-cluster --trust-domain=example.org --team=shop --members=ann --kubernetes=shop
-    lockstep apply -f shop
+    lockstep team create shop --trust-domain=example.org
+    lockstep team set shop production --kubernetes=shop
     lockstep write auth/userpass/users/ann password=example
-    lockstep write database/roles/shop db_name=shop creation_statements="CREATE ROLE \\"{{name}}\\" LOGIN PASSWORD '{{password}}'"
+    lockstep team add shop ann --lead
+    lockstep write database/roles/shop-production db_name=shop creation_statements="CREATE ROLE \\"{{name}}\\" LOGIN PASSWORD '{{password}}'"
     LOCKSTEP_TOKEN=$(lockstep login -token-only -method=userpass username=ann password=example)
     ${listBlocks(readPage('services/kubernetes.md')).map(getBlockScript).join('\n')}`);
   const file = join(await schedule('cart'), 'env');

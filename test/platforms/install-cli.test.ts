@@ -111,11 +111,14 @@ test.each(['deploy', 'release'])('the workflow %s.yaml passes actionlint, and ge
   if (name === 'release') expect(output).toMatch(/^::add-mask::example\n.*deployed/ms);
 });
 
-test.each([{ run: 'true' }, { service: 'shop-deploy' }])('the action refuses the inputs %j', async (inputs) => {
-  await expect(runGithubJob([{ uses: 'acme/lockstep@main', with: inputs }])).rejects.toMatchObject({
-    stdout: expect.stringContaining('::error::'),
-  });
-});
+test.each([{ run: 'true' }, { service: 'shop-production-deploy' }])(
+  'the action refuses the inputs %j',
+  async (inputs) => {
+    await expect(runGithubJob([{ uses: 'acme/lockstep@main', with: inputs }])).rejects.toMatchObject({
+      stdout: expect.stringContaining('::error::'),
+    });
+  },
+);
 
 test('the GitLab job installs the CLI, and gets its secret', async () => {
   await site.follow(site.readPage('docs/services/ci.md').replace('{ github:', '{ gitlab:'));

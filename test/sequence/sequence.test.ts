@@ -84,7 +84,7 @@ async function expectNoDrift(): Promise<void> {
     LOCKSTEP_TOKEN=$(lockstep login --token-only --method=userpass username=admin password=@secrets/admin-password)
     git init -q && git add -A && rm -rf ~/clone && git checkout-index -a --prefix=$HOME/clone/
     unset DB_PASSWORD; cd ~/clone; test ! -e secrets
-    lockstep drift -f . --prune; lockstep apply -f . --prune)`);
+    lockstep plan --exit-code -f . --prune; lockstep apply -f . --prune)`);
   // The clone lacks the passwords, so they cannot be compared.
   expect(output).toContain('No compared field differs');
 }
@@ -92,17 +92,19 @@ async function expectNoDrift(): Promise<void> {
 /** Expects that the program runs as its own user, with this key and an account that works. */
 async function expectProgram(host: string, key: string): Promise<void> {
   const inspect = (): Promise<string> =>
-    run(`(process=/proc/$(pgrep -P $(cat $SITE/${host}/run/shop-orders.service.pid))
+    run(`(process=/proc/$(pgrep -P $(cat $SITE/${host}/run/shop-production-orders.service.pid))
       export $(grep -zE '^(API|DATABASE)_' $process/environ | xargs -0)
       account=$(ssh root@${host} "psql -XAtc 'SELECT session_user' '$DATABASE_URL'")
       grep -q "^connected as $account" $SITE/${host}/var/log/journal
       echo $(ssh root@${host} stat -c %U $process) $API_KEY)`);
-  await expect.poll(inspect, slowly).toBe(`shop-orders ${key}`);
+  await expect.poll(inspect, slowly).toBe(`shop-production-orders ${key}`);
 }
 
 async function expectService(key: string): Promise<void> {
   for (const host of bothHosts) await expectProgram(host, key);
-  await expect.poll(() => run('lockstep service check shop-orders'), slowly).toContain('has all that it needs');
+  await expect
+    .poll(() => run('lockstep service check shop-production-orders'), slowly)
+    .toContain('has all that it needs');
 }
 
 async function expectAccess(...scripts: readonly string[]): Promise<void> {
@@ -125,12 +127,10 @@ test('install a cluster', async () => {
 });
 
 test('prepare it, add two teams, and enroll hosts', async () => {
-  expect((await follow('services/prepare')).match(/^web-\d +web +enrolled/gm)).toHaveLength(2);
-  await run(
-    'lockstep config new --no-cluster --team=search --members=mia,lee --hosts=search; lockstep apply -f . --prune',
-  );
-  for (const name of ['ann', 'mia'])
-    await run(`HOME=$(mktemp -d) lockstep login "$(lockstep user invite ${name})" password=chosen-password`);
+  expect((await follow('services/prepare')).match(/^web-\d +shop-production +enrolled/gm)).toHaveLength(2);
+  await run('lockstep team create search');
+  for (const person of ['ann --lead', 'mia'])
+    await run(`HOME=$(mktemp -d) lockstep login "$(lockstep team add shop ${person})" password=chosen-password`);
   await expectNoDrift();
 });
 
@@ -143,13 +143,17 @@ test('deploy a service', async () => {
   await runOn('web-1', 'useradd -U -s /bin/sh shop-person; useradd -U -s /bin/false -G root shop-runner');
   for (const user of ['shop-person', 'shop-runner'])
     await expect(runOn('web-1', `lockstep agent add-service ${user} -- true`)).rejects.toThrow('share its access');
-  await expect(runOn('web-2', 'lockstep agent add-service shop-orders -- false')).rejects.toThrow('exited after');
+  await expect(runOn('web-2', 'lockstep agent add-service shop-production-orders -- false')).rejects.toThrow(
+    'exited after',
+  );
   // A repeated command restarts the program.
   await follow('services/vm', /^3\./, ['web-2']);
 });
 
 test('change its secret, and roll it back', async () => {
-  expect(await follow('services/change-a-secret', /^[12]\./)).toContain('The rollout of shop-orders is complete.');
+  expect(await follow('services/change-a-secret', /^[12]\./)).toContain(
+    'The rollout of shop-production-orders is complete.',
+  );
   await expectService('new');
   await follow('services/change-a-secret', /^(3\.|Replace)/);
   await expectService('example');
@@ -165,21 +169,25 @@ test('approve temporary access', async () => {
 });
 
 test('contain a host, and replace it', async () => {
-  await run('mkdir ~/stolen; cp -L $SITE/web-1/{etc/lockstep/*,run/lockstep/shop-orders/{env,token}} ~/stolen');
+  await run(
+    'mkdir ~/stolen; cp -L $SITE/web-1/{etc/lockstep/*,run/lockstep/shop-production-orders/{env,token}} ~/stolen',
+  );
   // The thief has the service's token, and so can obtain an account without the relay.
-  await run(`LOCKSTEP_TOKEN=$(cat ~/stolen/token) lockstep read --format=json database/creds/shop |
+  await run(`LOCKSTEP_TOKEN=$(cat ~/stolen/token) lockstep read --format=json database/creds/shop-production |
     sed -En 's/.*"(username|password)": "(.*)".*/\\1=\\2/p' > ~/stolen/account`);
   await expectAccess(
     `lockstep write auth/approle/login role_id=$(awk '/role_id/ { print $2 }' ~/stolen/agent.yaml) secret_id=$(cat ~/stolen/agent-secret-id)`,
-    'LOCKSTEP_TOKEN=$(cat ~/stolen/token) lockstep read secret/data/shop/orders',
+    'LOCKSTEP_TOKEN=$(cat ~/stolen/token) lockstep read secret/data/shop/production/orders',
     '(. ~/stolen/account; PGPASSWORD=$password psql -h db.example.com -U $username -c "" shop)',
   );
-  expect(await follow('access/stolen-host', /^[12]\./)).toMatch(/secret\/shop\/orders +written after the block/);
+  expect(await follow('access/stolen-host', /^[12]\./)).toMatch(
+    /secret\/shop\/production\/orders +written after the block/,
+  );
   // A relay that starts during a taint can fail to log in. systemd would start it again, but these machines do not.
   await expectProgram('web-2', 'replaced');
   await follow('reference/containment', /^End SVIDs early/);
   await follow('access/stolen-host', /^3\./);
-  expect(await runOn('web-1', 'cat /run/lockstep/shop-orders/env')).toContain('API_KEY=example');
+  expect(await runOn('web-1', 'cat /run/lockstep/shop-production-orders/env')).toContain('API_KEY=example');
   await run('destroy-machine web-1');
   await follow('services/prepare', /^4\./, ['web-1']);
   await follow('services/vm', /^3\./, ['web-1']);
@@ -212,7 +220,7 @@ test('back up, and upgrade', async () => {
 
 test('lose the cluster, and restore it', async () => {
   // The hosts run a version that the snapshot lacks.
-  await run('lockstep kv patch secret/shop/orders key=lost');
+  await run('lockstep kv patch secret/shop/production/orders key=lost');
   await expectService('lost');
   await run('destroy-machine $nodes');
   await follow('operations/production', /^2\./);

@@ -257,15 +257,14 @@ test('after a reboot, the node unseals itself, and the service starts once with 
 test('add-service starts a program as its own user on an enrolled host, and a changed secret restarts it', async () => {
   await guest.run(`systemctl stop orders lockstep-agent; rm /etc/lockstep/agent.yaml
     export LOCKSTEP_ADDR=${address} LOCKSTEP_CACERT=${caFile} LOCKSTEP_TOKEN=$(cat admin-token)
-    lockstep config new --no-cluster --team=shop --hosts=web --folder lockstep-cluster
-    lockstep apply -f lockstep-cluster
-    lockstep host invite --group web web-1 > invitation`);
+    lockstep team create shop
+    lockstep host invite --group shop-dev web-1 > invitation`);
   await guest.run('lockstep agent enroll < invitation; systemctl start lockstep-agent');
-  await write('secret/data/shop/cart', { data: { key: 'first' } });
-  await write('sys/services/shop-cart', { owner: 'shop', runs_on: { hosts: 'web' }, env: { API: 'secret/shop/cart' } });
-  await guest.run(`lockstep agent add-service shop-cart --env 'NOTE=5% "off"' -- \
+  await write('secret/data/shop/dev/cart', { data: { key: 'first' } });
+  await write('sys/services/shop-dev-cart', { env: { API: 'secret/shop/dev/cart' } });
+  await guest.run(`lockstep agent add-service shop-dev-cart --env 'NOTE=5% "off"' -- \
     sh -c 'echo "$(id -un) $NOTE $API_KEY" >> /dev/shm/cart; exec sleep infinity'`);
-  await write('secret/data/shop/cart', { data: { key: 'second' } });
+  await write('secret/data/shop/dev/cart', { data: { key: 'second' } });
   await waitFor('grep second /dev/shm/cart');
-  expect(await guest.run('uniq /dev/shm/cart')).toBe('shop-cart 5% "off" first\nshop-cart 5% "off" second');
+  expect(await guest.run('uniq /dev/shm/cart')).toBe('shop-dev-cart 5% "off" first\nshop-dev-cart 5% "off" second');
 });

@@ -129,7 +129,12 @@ test('gives a service the owner and place of its environment, and shows it to me
 test('keeps each service within one environment', async () => {
   await createTeam(admin, 'other', rule('sys/services/*', 'create read update'));
   const refusals = [
-    [lead, 'shop-dev-a', { env_from: ['secret/shop/production/orders'] }, 'the environment \\"shop-dev\\" does not have'],
+    [
+      lead,
+      'shop-dev-a',
+      { env_from: ['secret/shop/production/orders'] },
+      'the environment \\"shop-dev\\" does not have',
+    ],
     [lead, 'shop-dev-a', { owner: 'shop-production' }, 'must be \\"shop-dev\\"'],
     [lead, 'shop-dev-a', { owner: 'shop-leads' }, 'must be \\"shop-dev\\"'],
     [lead, 'shop-dev-a', { runs_on: job }, 'a lead can add it'],

@@ -71,7 +71,10 @@ export function buildLoginCommand(connect: SessionFactory): Command {
       )
         throw createLocalError('--login-path, --prompt and --from-env need --method');
       const isStored = options.store && options.tokenOnly !== true;
-      const { session, token, show, isBrief } = await authenticate(connect, self, input, { ...options, store: isStored });
+      const { session, token, show, isBrief } = await authenticate(connect, self, input, {
+        ...options,
+        store: isStored,
+      });
       const store = isStored ? await storeToken(session, token) : undefined;
       const isTable =
         options.print && options.tokenOnly !== true && options.field === undefined && session.format === 'table';

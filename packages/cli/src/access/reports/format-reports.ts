@@ -85,7 +85,11 @@ function formatDestination({ to, namespace }: AccessStep): string {
 }
 
 /** Formats the callers that are not known to have read a secret's current version. */
-export function formatOutdatedReaders(report: PathReport, current: NonNullable<PathReport['current_version']>, buildColumns: (subject: string) => Columns<ReportedUse> = buildUseColumns): string {
+export function formatOutdatedReaders(
+  report: PathReport,
+  current: NonNullable<PathReport['current_version']>,
+  buildColumns: (subject: string) => Columns<ReportedUse> = buildUseColumns,
+): string {
   const { version, created, not_read_by: readers } = current;
   const name = report.namespace + report.display_path;
   const subject = `version ${version} of ${name}, written ${formatTime(created)}`;

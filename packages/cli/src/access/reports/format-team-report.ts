@@ -69,7 +69,7 @@ function describeGrant(grant: PathGrant, team: string, administratorPaths: Reado
   const { principal, capabilities, conditions, rules } = grant;
   // The report also has each person of the team's own groups.
   if (principal.kind === 'group' && rules.some((rule) => isOwnRule(principal, rule))) return [];
-  const reasons = rules.map((rule) => {
+  const reasons = rules.map((rule): string => {
     if (principal.derived_from !== undefined || rule.role?.derived_from !== undefined) return 'its definition';
     if (!rule.policy.name.startsWith(teamPolicyPrefix))
       return administratorPaths.has(principal.path) ? 'administrator' : 'granted outside the team';

@@ -74,19 +74,16 @@ test('an error does not repeat a password, and says how to escape its @', async 
 
 test('a member whose name is a mail address joins a team, lists its folder, and is removed', async () => {
   const name = 'ann.lee@example.com';
-  const folder = join(node.folder, 'cluster');
-  const members = `${name},7+ops@example.com`;
-  const created = `config new --no-cluster --folder=${folder} --team=shop --members=${members} --hosts=web`;
-  expect(await admin(created)).toMatchObject({ code: 0 });
-  expect(await admin(`apply -f ${folder}`)).toMatchObject({ code: 0 });
+  expect(await admin('team create shop')).toMatchObject({ code: 0 });
   const rule = 'path "secret/data/home/{{identity.entity.name}}" { capabilities = ["create"] }';
   await admin('policy write home -', rule);
   const ann = createShell();
   const invitation = (await admin('user invite Ann.Lee@example.com --policy=home')).out.trim();
   expect(await ann(`login ${invitation} password=first-one`)).toMatchObject({ code: 0 });
   expect(await ann('user password password=first-one new_password=second-one')).toMatchObject({ code: 0 });
-  expect(await admin('user invite 7+ops@example.com')).toMatchObject({ code: 0 });
-  for (const path of [`home/${name}`, 'shop/a', 'shop/a/b/c', 'shop/a-b', 'shop/z'])
+  expect(await admin(`team add shop ${name}`)).toMatchObject({ code: 0 });
+  expect(await admin('team add shop 7+ops@example.com')).toMatchObject({ code: 0 });
+  for (const path of [`home/${name}`, 'shop/dev/a', 'shop/dev/a/b/c', 'shop/dev/a-b', 'shop/dev/z'])
     expect(await ann(`kv put secret/${path} k=v`)).toMatchObject({ code: 0 });
 
   const listed = await ann('kv list -r secret/shop');

@@ -43,7 +43,7 @@ type ListedInvitation = Pick<Invitation, 'name' | 'expire_time'> & {
 export function buildUserCommand(connect: SessionFactory): Command {
   const invite = command('invite', 'print an invitation with which one person chooses a password and logs in', [
     'lockstep user invite mia --policy developer',
-    'lockstep user invite ann    # a member that a team file lists',
+    'lockstep user invite ann    # a person that a cluster file declares',
   ])
     .argument('<name>', 'the new username, which may be a mail address')
     .option('--policy <name>', 'give the user this policy (repeatable)', collectRepeatedOption)

@@ -41,7 +41,7 @@ function checkOwners(services: readonly ServiceSummary[]): readonly HealthFindin
   const owners = [...new Set(services.filter((one) => one.has_owner_record === false).map(({ owner }) => owner))];
   if (owners[0] === undefined) return [];
   const message = `only sudo can change the services of ${formatCount(owners.length, 'owner')} without a record, such as ${owners[0]}`;
-  const nextStep = `list the allowed places in ${getOwnerRecordPath(owners[0])}; see docs/services/prepare.md`;
+  const nextStep = `list the allowed places in ${getOwnerRecordPath(owners[0])}; see docs/reference/teams.md`;
   return [createWarningFinding(formatPrintable(message), formatPrintable(nextStep))];
 }
 

@@ -10,7 +10,7 @@ import type { DynamicMembershipConfig } from '@lockstep/server/node/config/confi
 import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
 import { createLocalError } from '../../program/failure.ts';
 import { formatValue } from '../../program/output.ts';
-import { parseAnswer } from '../../config/starting-files/answers.ts';
+import { parseDnsName } from '../../config/starting-files/answers.ts';
 import { defaultPort } from '../../connection/token-source.ts';
 import { describeFileError } from '../../program/user-files.ts';
 import { auditBytesMax, auditFileBytesMax } from './limits.ts';
@@ -105,7 +105,7 @@ async function parseContent(file: string, content: JsonObject): Promise<PlannedC
 }
 
 async function parseHost(given: string): Promise<string> {
-  const host = parseAnswer('--host', given.toLowerCase());
+  const host = parseDnsName('--host', given.toLowerCase());
   if (host === 'localhost') return '127.0.0.1';
   const address = await lookup(host, 4).then(
     (found) => found.address,

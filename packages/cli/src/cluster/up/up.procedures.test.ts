@@ -116,11 +116,11 @@ test('completes a first start that was killed at each step, and lets no client i
   expect(statSync(getFile('ann')).mode & 0o777).toBe(0o700);
 });
 
-test('accepts the files of a team, and saves a snapshot without the seal key', async () => {
+test('accepts the files of config new, and saves a snapshot without the seal key', async () => {
   const script = `set -e
     lockstep kv put secret/example GREETING=hello
     lockstep snapshot save today.snapshot
-    lockstep config new --no-cluster --team=shop --members=mia --hosts=web
+    lockstep config new --no-cluster
     lockstep apply -f .`;
   const alias = `lockstep() { '${process.execPath}' '${program}' "$@"; }`;
   const { stdout, stderr } = await promisify(execFile)('bash', ['-c', `${alias}\n${script}`], {

@@ -7,7 +7,6 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { createTerminal, runCli } from '../../program/run-cli.fixture.ts';
 
 const create = 'new --nodes=a.example.com,b.example.com,c.example.com --trust-domain=example.org';
-const createWithTeam = `${create} --team=shop --members=ann --hosts=web`;
 let folder: string;
 
 beforeEach(() => {
@@ -29,7 +28,7 @@ async function startNode() {
 }
 
 test('writes valid files, and secrets that neither Git nor other users see', async () => {
-  const { out } = await configure(createWithTeam, () => Promise.reject(new Error('all required options are given')));
+  const { out } = await configure(create, () => Promise.reject(new Error('all required options are given')));
   const validated = await runCli(`config validate -f ${folder} --node=b`, createTerminal(folder, {}));
   expect(validated).toMatchObject({ code: 0 });
   const tracked = execFileSync('sh', ['-c', 'git init -q && git add . && git ls-files'], {
@@ -38,21 +37,17 @@ test('writes valid files, and secrets that neither Git nor other users see', asy
   })
     .trim()
     .split('\n');
-  expect(tracked).toEqual(['cluster.yaml', 'mounts.yaml', 'team-shop.yaml', 'user-ann.yaml']);
+  expect(tracked).toEqual(['cluster.yaml', 'mounts.yaml']);
   const secrets = globSync('secrets/*', { cwd: folder });
   expect(secrets.map((name) => statSync(join(folder, name)).mode & 0o777)).toEqual(Array(4).fill(0o600));
   for (const name of secrets) expect(out + tracked.map(read).join()).not.toContain(read(name));
 });
 
 test('asks for the missing options, and writes no key for a KMS', async () => {
-  const answers = ['a b c', '', 'type=awskms,kms_key_id=alias/a', 'shop', 'ann, mia', 'web'];
+  const answers = ['a b c', '', 'type=awskms,kms_key_id=alias/a'];
   expect(await configure('new', async () => answers.shift() ?? '')).toMatchObject({ code: 0 });
   expect(read('cluster.yaml')).toContain('seal: { type: awskms, kms_key_id: alias/a }');
-  expect(
-    Object.keys(readAll())
-      .filter((name) => /seal|user/.test(name))
-      .sort(),
-  ).toEqual(['user-ann.yaml', 'user-mia.yaml']);
+  expect(Object.keys(readAll()).filter((name) => name.includes('seal'))).toEqual([]);
 });
 
 test.each([
@@ -60,39 +55,28 @@ test.each([
   ['new', '--nodes is required'],
   ['new --nodes=a.east,a.west', 'differ before the first dot'],
   [`${create} --seal=type=transit,token=a`, 'must not have token'],
-  [`${create} --hosts=web`, 'need --team'],
-  ['new --no-cluster --team=shop --hosts=web', 'team-shop.yaml already exists'],
-  ['new --no-cluster --team=admin --hosts=web --members=lee', 'sys/policies/acl/admin is already declared'],
-  ['new --no-cluster --team=default --hosts=web', 'not be root or default'],
-  ['new --no-cluster --team=shop-eu --hosts=web', 'letters and digits'],
-  ['new --no-cluster --team=billing', 'needs a place'],
-  ['new --no-cluster --team=billing --hosts=*', '--hosts "*" must be'],
-  ['new --no-cluster --team=billing --github=acme/billing', 'REPOSITORY@BRANCH'],
-  ['new --no-cluster --team=billing --hosts=web --members=../lee', 'must be'],
-  ['new --no-cluster --team=billing --hosts=web --members=host-web-1', 'not with host-'],
+  ['new --no-cluster --trust-domain=Example.org', 'must be a DNS name'],
 ])('refuses "%s", and changes no file', async (line, message) => {
-  await configure(createWithTeam);
+  await configure(create);
   const before = readAll();
   expect(await configure(line)).toMatchObject({ code: 1, err: expect.stringContaining(message) });
   expect(readAll()).toEqual(before);
 });
 
-test('a clone without the secrets can add a team and change a user, but cannot create that user again', async () => {
+test('a clone without the secrets can change a user, but cannot create that user again', async () => {
   const { node, run } = await startNode();
-  await configure(createWithTeam);
+  await configure(create);
+  cpSync(join(import.meta.dirname, 'testdata'), folder, { recursive: true });
   expect(await run('apply')).toMatchObject({ code: 0 });
   const password = 'chosen-by-ann';
   const { secret } = await node.data('POST', 'sys/users/ann/invite', {});
   await node.data('POST', 'sys/users/ann/accept', { secret, password });
   rmSync(join(folder, 'secrets'), { recursive: true });
-  await configure(
-    'new --no-cluster --team=billing --members=ann,lee --kubernetes=billing --gitlab=acme/billing@1.10 --hosts=007',
-  );
   writeFileSync(join(folder, 'cluster.yaml'), read('cluster.yaml').replace('1h', '2h'));
   expect(await run('apply --prune')).toMatchObject({ code: 0 });
   expect(await run('drift --prune')).toMatchObject({ code: 0 });
   const { body } = await node.call('POST', 'auth/userpass/login/ann', { body: { password } });
-  expect(body).toMatchObject({ auth: { identity_policies: ['billing', 'shop'] } });
+  expect(body).toMatchObject({ auth: { identity_policies: ['shop'] } });
   expect(await node.data('GET', 'auth/userpass/users/admin')).toMatchObject({ token_ttl: 7_200 });
   await node.data('POST', 'auth/userpass/users/ann', { token_policies: 'admin' });
   expect(await run('drift --prune')).toMatchObject({
@@ -109,7 +93,7 @@ test('adds to the export of a running cluster only what it lacks', async () => {
   const { node, terminal, run } = await startNode();
   await node.data('POST', 'sys/auth/approle', { type: 'approle' });
   writeFileSync(join(folder, 'cluster.yaml'), (await runCli('export', terminal)).out);
-  await configure('new --no-cluster --trust-domain=example.org --team=shop --members=ann --hosts=web');
+  await configure('new --no-cluster --trust-domain=example.org');
   expect(read('mounts.yaml')).not.toContain('approle');
   expect(await run('apply --prune')).toMatchObject({ code: 0 });
   expect(await run('drift --prune')).toMatchObject({ code: 0 });

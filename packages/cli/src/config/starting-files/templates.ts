@@ -1,7 +1,6 @@
 // The text of the files that `lockstep config new` writes.
 import { hash, randomBytes } from 'node:crypto';
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { shell } from '@lockstep/contract/command-line';
 import { stringify } from 'yaml';
 import { type NewFile, secretsFolder } from './config-folder.ts';
 import { describeServiceMounts } from './service-mounts.ts';
@@ -12,13 +11,6 @@ export interface ClusterAnswers {
   readonly loadBalancer: string | undefined;
   /** If undefined, the cluster gets a static seal with a new key. */
   readonly seal: JsonObject | undefined;
-}
-
-export interface TeamAnswers {
-  readonly name: string;
-  readonly members: readonly string[];
-  /** The entries of the owner record's `runs_on`. */
-  readonly places: readonly JsonObject[];
 }
 
 /** Formats a value on one line, and quotes text that YAML would read as something else. */
@@ -80,42 +72,4 @@ export function buildMountFiles(trustDomain: string, declared: ReadonlySet<strin
   });
   const content = `# The mounts with which hosts and services log in.\n${lines.join('\n')}\n`;
   return lines.length === 0 ? [] : [{ name: 'mounts.yaml', content }];
-}
-
-export function buildTeamFile({ name, members, places }: TeamAnswers): NewFile {
-  const formatList = (items: readonly Json[]): string => items.map((item) => `\n      - ${inline(item)}`).join('');
-  const content = `policies:
-  # What the members can do, and the most that they can give to a service.
-  ${inline(name)}: |
-    path "sys/services/${name}-*"    { capabilities = ["create", "read", "update", "delete"] }
-    path "secret/data/${name}/*"     { capabilities = ["create", "read", "update", "patch", "delete"] }
-    path "secret/metadata/${name}/*" { capabilities = ["read", "list"] }
-    path "secret/subkeys/${name}/*"  { capabilities = ["read"] }
-    path "secret/undelete/${name}/*" { capabilities = ["update"] }
-    path "database/creds/${name}"    { capabilities = ["read"] }
-    path "database/creds/${name}-*"  { capabilities = ["read"] }
-    path "pki/issue/${name}"         { capabilities = ["update"] }
-    # A CA rotation waits, for a limited time, until the team's services report the new trust bundle.
-    path "pki/trust-bundle/report"    { capabilities = ["update", "delete"] }
-    path "spiffe/trust_bundle/report" { capabilities = ["update", "delete"] }
-identity:
-  groups/${name}:
-    policies: [${inline(name)}]
-    # Do not list an administrator: the narrower paths above would override the policy admin.
-    members:${formatList(members) || ' []'}
-objects:
-  # The owner record: where the team's services may run.
-  sys/service-owners/${name}:
-    runs_on:${formatList(places)}
-`;
-  return { name: `team-${name}.yaml`, content };
-}
-
-/** Returns a person's entity. It has its own file, because a person can be in several teams. */
-export function buildUserFiles(name: string): readonly NewFile[] {
-  const content = `# To let ${name} choose a password, run: ${shell`lockstep user invite ${name}`}
-identity:
-  entities/${name}: { aliases: { auth/userpass: ${inline(name)} } }
-`;
-  return [{ name: `user-${name}.yaml`, content }];
 }

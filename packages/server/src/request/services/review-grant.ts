@@ -175,5 +175,9 @@ function findRoleRefusal({ source, scope, service }: Review, need: CertificateNe
 function findAccessRefusal({ source, scope, owner }: Review, acl: Acl, access: DelegatedAccess): string | undefined {
   const obstacle = findNeedObstacle(acl, resolveTarget(source, scope, access), access.capability);
   if (obstacle === undefined) return undefined;
-  return describeObstacle(access, obstacle, describeGrantor(source, scope, owner, listDelegatingRecords(source, scope, owner)));
+  return describeObstacle(
+    access,
+    obstacle,
+    describeGrantor(source, scope, owner, listDelegatingRecords(source, scope, owner)),
+  );
 }
