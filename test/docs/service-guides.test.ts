@@ -93,7 +93,7 @@ describe('a CI job', () => {
   });
 
   test('gets its secret in GitLab CI, on the declared branch only', async () => {
-    await site.follow(readGuide('ci').replace('{ github:', '{ gitlab:'));
+    await site.follow(readGuide('ci').replace('{ github:', '{ gitlab:').replace('apply -f', 'apply --yes -f'));
     const { id_tokens: tokens, variables, script } = readJob('.gitlab-ci.yml').deploy;
     const claims = { ...tokens.LOCKSTEP_ID_TOKEN, project_path: 'acme/shop', ref_type: 'branch' };
     const runOn = (ref: string): Promise<string> =>
