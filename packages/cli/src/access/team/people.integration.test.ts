@@ -57,6 +57,10 @@ test('a colleague joins with an invitation, and her departure lists what to repl
   await ann('kv get secret/shop/staging/orders');
   await mia('kv patch secret/shop/staging/orders MORE=1');
   expect((await mia('access outdated secret/shop/staging/orders')).out).toMatch(/\bann\b/);
+  const summary = (await mia('access secret/shop/staging/orders')).out;
+  expect(summary).toMatch(/^mia +read, write +member$/m);
+  expect(summary).not.toMatch(/policy|entity/);
+  expect((await mia('access --verbose secret/shop/staging/orders')).out).toContain('policy team/shop-staging');
   expect((await ann('team remove shop mia')).out).toBe(
     `Removed mia from shop. Deleted the login.
 Replace  secret/shop/staging/orders
