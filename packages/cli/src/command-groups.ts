@@ -79,7 +79,7 @@ export const commandGroups: readonly CommandGroup[] = [
       (await import('./workloads/csi-driver/csi-driver.ts')).buildCsiDriverCommand(terminal),
   },
   {
-    summaries: { config: "write a cluster's starting files, add a team, or check the files" },
+    summaries: { config: "write a cluster's starting files, or check them" },
     section: 'start',
     load: async ({ terminal }) => (await import('./cluster/server/server.ts')).buildConfigCommand(terminal),
   },
@@ -304,7 +304,7 @@ export const commandGroups: readonly CommandGroup[] = [
   {
     summaries: {
       plan: 'show what apply would change, and which callers it would deny',
-      drift: 'like plan, but exits with 2 if anything differs',
+      drift: 'the same as plan --exit-code',
       apply: 'apply a cluster file; nothing is deleted without --prune',
       export: 'print the current configuration as a cluster file, without secrets',
       schema: 'print a JSON Schema for cluster files, for editors',

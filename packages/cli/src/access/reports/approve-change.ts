@@ -22,20 +22,27 @@ export interface ImpactOptions {
  * Shows on stderr which callers a change would deny. If there are any, or the change destroys values or keys, it asks
  * for confirmation, but only on a terminal: scripts that were written for Vault expect no question.
  *
+ * @param effects - The changes whose impact is checked, if the server derives them from `change`.
  * @returns False after a dry run.
  * @throws {CliError} If the user declines.
  */
-export async function approveChange(session: CommandSession, change: Change, options: ImpactOptions): Promise<boolean> {
+export async function approveChange(
+  session: CommandSession,
+  change: Change,
+  options: ImpactOptions,
+  effects: readonly Change[] = [change],
+): Promise<boolean> {
   const { terminal, settings } = session;
   if (options.since !== undefined && options.dryRun !== true) throw createLocalError('--since requires --dry-run');
   if (settings.preview !== undefined) return true;
-  const changes = [{ ...change, path: session.api.toApiPath(change.path) }];
+  const resolve = (one: Change): Change => ({ ...one, path: session.api.toApiPath(one.path) });
+  const changes = effects.map(resolve);
   if (options.dryRun === true) {
     await printDryRun(session, changes, options);
     return false;
   }
   const denials = await reportImpact(session, changes, options);
-  const actions = [...(await listLosses(session, changes, options)), ...denials];
+  const actions = [...(await listLosses(session, [resolve(change)], options)), ...denials];
   if (actions.length > 0 && options.yes !== true) await requireConfirmation(terminal, actions.join(', and '));
   return true;
 }

@@ -74,7 +74,7 @@ export async function appointFounder(session: CommandSession, team: string, foun
   const { name, password, token } = founder;
   const api = session.api.forLookup();
   await api.call('write', `${getTeamPath(team)}/people/add`, { name, lead: true });
-  const login = `${name} is the lead. To act under that name, run: ${shell`lockstep login -method=userpass username=${name}`}`;
+  const login = `${name} is the lead. To act under that name, run: ${shell`lockstep login --method=userpass username=${name}`}`;
   const context = settings.context === undefined ? undefined : readContext(terminal.homeDirectory, settings.context);
   // A login that already existed may be a colleague's.
   const isOwn = password !== undefined && api.namespace === '' && context?.token === settings.token;

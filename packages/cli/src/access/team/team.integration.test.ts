@@ -146,6 +146,13 @@ test('applies a team in a cluster file, and resets what the file omits', async (
   expect(await founder.run('team delete mail')).toContain('does not exist');
 });
 
+test('shows whom the deletion of a team would deny', async () => {
+  await member.run('kv put secret/shop/dev/used KEY=value');
+  expect(await member.run('kv get secret/shop/dev/used')).toMatch(/^0/);
+  expect(await founder.run('team delete shop --dry-run')).toMatch(/^2 .*mia/s);
+  expect(await readEnvironments()).toHaveProperty('dev');
+});
+
 test('exports a team without its derived objects, and prunes neither those nor its people', async () => {
   const { out: exported } = await lockstep('export');
   expect(exported).toContain('sys/teams/shop:');

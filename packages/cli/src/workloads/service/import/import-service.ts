@@ -77,7 +77,7 @@ export async function importService(
   await warnAboutMissingSecrets(session, plan.steps);
   if (hasMappingFile)
     terminal.printError(
-      `Warning: lockstep run uses ${mappingFileName} until you delete it, or add ${shell`--env ${target.environment}`}.\n`,
+      `Warning: ${mappingFileName} takes precedence. Delete it, or use ${shell`lockstep run --env ${target.environment}`}.\n`,
     );
 }
 
