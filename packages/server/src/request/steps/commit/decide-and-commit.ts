@@ -37,6 +37,8 @@ import { getTenantId, getTurnKey } from '../../scope.ts';
 
 /** Maximum size of a transaction for which `Decision.isCheapToApply` counts. */
 const cheapTransactionBytesMax = 8_192;
+/** Maximum expectations of such a transaction. Apply reads a key for each, and a caller in many groups has hundreds. */
+const cheapTransactionExpectsMax = 64;
 
 /** A handler's decision, with the credentials that the server issues for it. Nothing of it is recorded yet. */
 interface Draft {
@@ -273,7 +275,7 @@ async function recordDecision(
   const tenant = `${isPriority ? 'priority/' : ''}${getTenantId(admitted.scope)}`;
   const onlyInTerm = prerequisites.unconfirmedTerm;
   const options: RecordOptions =
-    isGuess(admitted, input) || isCheapToApply(input.decision, transaction.length / (request.items?.length ?? 1))
+    isGuess(admitted, input) || isCheapToApply(input, transaction.length, request.items?.length ?? 1)
       ? { allowedWhenDiskFull, onlyInTerm, skipsProposalWindow: true }
       : { allowedWhenDiskFull, onlyInTerm, shareKeys: [tenant, admitted.token?.id ?? ''] };
   const recorded = await runtime.record(transaction, deadline, options);
@@ -301,9 +303,15 @@ function isGuess(admitted: AdmittedRequest, { decision, hostChanges }: Omit<Tran
   return decision.isGuess === true || isRefused || hasCheckedPasscode || isGuessableLogin(admitted, decision);
 }
 
-function isCheapToApply(decision: EncodedDecision, bytesPerItem: number): boolean {
+function isCheapToApply(
+  { decision, hostChanges }: Omit<TransactionInput, 'admitted'>,
+  bytes: number,
+  items: number,
+): boolean {
   const isPlainLogin = decision.login !== undefined && (decision.facts?.length ?? 0) === 0;
-  return (decision.isCheapToApply ?? isPlainLogin) && bytesPerItem <= cheapTransactionBytesMax;
+  const isSmall =
+    bytes <= items * cheapTransactionBytesMax && hostChanges.expects.length <= items * cheapTransactionExpectsMax;
+  return (decision.isCheapToApply ?? isPlainLogin) && isSmall;
 }
 
 /** The server's refusal of a decision that the handler has accepted. */
