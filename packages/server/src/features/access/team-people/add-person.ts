@@ -1,5 +1,4 @@
 import type { Entity, Group, IdentityFact } from '@lockstep/auth/identity/facts.generated';
-import { effectiveGroupsPerEntityMax, groupsPerMemberMax } from '@lockstep/auth/identity/limits';
 import { buildMembershipChange } from '@lockstep/auth/identity/membership-change';
 import {
   findAliasByName,
@@ -19,6 +18,7 @@ import { getScanState } from '../../../background/credential-scans.ts';
 import { findTarget, NestedRequests } from '../../../request/nested-requests.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
+import { hasRoomForTeam } from '../../../request/teams/team-room.ts';
 import { findMachine } from '../inventory/find-machine.ts';
 import { findAuthor, inviteToTeam } from '../users/invitations.ts';
 import { listEntitiesNamed, requireAtMostOne, requireExternalGroup } from './find-person.ts';
@@ -48,7 +48,7 @@ export async function addPerson(
     throw fieldError('environment', 'must be protected, because every member has the open environments');
   if ((await listDirectMemberIds(getScanState(runtime, call.mount.id), group)).length >= peoplePerGroupMax)
     throw createRefusal(`"${group.name}" has ${peoplePerGroupMax} members, which is the maximum; remove one first`);
-  if (request.group) return join(call, name, requireExternalGroup(call, name).id, group);
+  if (request.group) return join(runtime, call, { name, id: requireExternalGroup(call, name).id }, group);
 
   // Anyone may be able to choose a name at another mount, so such a login counts only if the lead names its mount.
   const mounts = mount === '' ? { includes: (one: string) => one === 'userpass' } : { only: mount };
@@ -60,7 +60,7 @@ export async function addPerson(
     if (isPrepared)
       throw createRefusal(`the name "${name}" is prepared for someone; only lockstep user invite can invite it`);
     requireAddable(runtime, call, team, { entity, request });
-    return join(call, name, entity.id, group);
+    return join(runtime, call, { name, id: entity.id }, group);
   }
   if (mount !== '')
     throw new LockstepError('not-found', `nobody has logged in as "${name}" at that mount; ask her to log in once`);
@@ -70,7 +70,7 @@ export async function addPerson(
   const alias = { name: name.toLowerCase(), mount_accessor: login.accessor };
   const { canonical_id: entityId } = await requests.write('identity/entity-alias', alias);
   assert(typeof entityId === 'string', 'an entity was created');
-  return { ...join(call, name, entityId, group), parentFacts: await requests.finish() };
+  return { ...join(runtime, call, { name, id: entityId }, group), parentFacts: await requests.finish() };
 }
 
 /** Returns undefined if the name cannot be that of a user. */
@@ -109,17 +109,20 @@ function requireAddable(
     );
 }
 
-function join(call: Call, name: string, memberId: string, group: Group): Decision<IdentityFact> {
+function join(
+  runtime: Runtime,
+  call: Call,
+  { name, id: memberId }: { readonly name: string; readonly id: string },
+  group: Group,
+): Decision<IdentityFact> {
   const direct = listDirectGroups(call.state, memberId);
   if (direct.some(({ id }) => id === group.id))
     return { reply: { data: { name, state: 'unchanged' } satisfies AddedPerson } };
   const gained = resolveDescendantGroups(call.state, [group.id]).groups;
   if (gained.some(({ id }) => id === memberId))
     throw createRefusal(`"${group.name}" is a member of "${name}", so it cannot also contain that group`);
-  // An entity in too many groups is denied every request. Half of the limit is left for groups that others add.
-  const held = resolveDescendantGroups(call.state, [memberId]).groups;
-  if (direct.length >= groupsPerMemberMax || held.length + gained.length >= effectiveGroupsPerEntityMax / 2)
-    throw createRefusal(`"${name}" is in too many groups to join another team`);
+  if (!hasRoomForTeam(runtime, getCallScope(call), memberId))
+    throw createRefusal(`"${name}" is in too many teams or groups to join another; she must first leave one`);
   return {
     facts: buildMembershipChange(group, { added: [memberId] }, call.now),
     reply: { data: { name, state: 'added' } satisfies AddedPerson },

@@ -1,5 +1,6 @@
 // Creates, changes and deletes a team together with its derived objects.
 import type { Call, Decision } from '@lockstep/contract/engine';
+import { shell } from '@lockstep/contract/command-line';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { getTeamGroupName, getTeamPath, requireTeamName, teamsFactVersion } from '@lockstep/service/team-names';
@@ -8,6 +9,7 @@ import { readTeam } from '../../../apply/services/records.ts';
 import { NestedRequests } from '../../../request/nested-requests.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { isTeamLead } from '../../../request/teams/team-roles.ts';
+import { hasRoomForTeam } from '../../../request/teams/team-room.ts';
 import { deleteGroups, reconcileTeam } from './derived-objects.ts';
 import { defaultEnvironments, formatTeam, parseEnvironments } from './environments.ts';
 import { expandTeam } from './expand-team.ts';
@@ -41,12 +43,22 @@ export async function writeTeam(runtime: Runtime, call: Call, write: TeamWrite):
   await reviewChange(requests, team, before);
   await reconcileTeam(requests, team, before);
   const founderId = call.caller?.entityId ?? '';
-  if (before === undefined && write.join && founderId !== '')
-    await requests.write(`identity/group/name/${getTeamGroupName(name, 'leads')}`, { member_entity_ids: [founderId] });
+  const warnings =
+    before === undefined && write.join && founderId !== '' ? await addFounder(requests, name, founderId) : [];
   const parentFacts = await requests.finish();
-  const reply = { data: formatTeam(team) };
+  const reply = { data: formatTeam(team), ...(warnings.length > 0 && { warnings }) };
   if (isSame && parentFacts.length === 0) return { reply };
   return { facts: [{ type: 'teamWritten', ...team }], parentFacts, reply };
+}
+
+/** Makes an entity the first lead, or returns a warning. An administrator can create any number of teams. */
+async function addFounder(requests: NestedRequests, team: string, entityId: string): Promise<readonly string[]> {
+  if (!hasRoomForTeam(requests.runtime, requests.scope, entityId))
+    return [
+      `you are in too many teams to lead another; add its first lead with ${shell`lockstep team add ${team} NAME --lead`}`,
+    ];
+  await requests.write(`identity/group/name/${getTeamGroupName(team, 'leads')}`, { member_entity_ids: [entityId] });
+  return [];
 }
 
 /** Deletes a team and its derived objects, and keeps its secrets. Succeeds if the team does not exist. */
