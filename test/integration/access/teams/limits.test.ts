@@ -19,3 +19,27 @@ test('takes no access from an administrator who creates many teams, or whom lead
   expect(String(warnings.at(-1))).toContain('too many teams');
   await expect(lead.write('sys/teams/shop/people/add', { name: 'founder' })).rejects.toThrow('too many teams');
 });
+
+test("keeps a member from using up the namespace's host groups", async () => {
+  const { admin, lead, member } = await createShop(node, 'groups');
+  const invite = (session: typeof member, group: string, name = group) =>
+    session.write(`sys/hosts/groups/${group}/invite`, { name });
+  for (let at = 0; at < 64; at++) await invite(member, `shop-dev-${at}`);
+  await expect(invite(member, 'shop-dev-64')).rejects.toThrow('64 host groups');
+  const definition = { runs_on: { hosts: 'shop-dev-64' }, env: { A: { value: 'b' } } };
+  await expect(member.write('sys/services/shop-dev-a', definition)).rejects.toThrow('64 host groups');
+  await invite(member, 'shop-dev-0', 'second');
+  await invite(lead, 'shop-production');
+  await invite(admin, 'shop-dev-64');
+});
+
+test("keeps a member from using up the namespace's services", async () => {
+  const { admin, lead, member } = await createShop(node, 'services');
+  const runs_on = { kubernetes: 'shop/a' };
+  await lead.write('sys/teams/shop', { environments: { dev: { open: true, runs_on: [runs_on] }, production: {} } });
+  for (let at = 0; at < 200; at++) await member.write(`sys/services/shop-dev-${at}`, {});
+  await expect(member.write('sys/services/shop-dev-200', {})).rejects.toThrow('200 services');
+  await member.write('sys/services/shop-dev-0', { env: { A: { value: 'b' } } });
+  await lead.write('sys/services/shop-production-a', {});
+  await admin.write('sys/services/shop-dev-200', {});
+});

@@ -29,6 +29,7 @@ import {
 import { readHostGroup, readServiceRecord } from '../../../apply/services/records.ts';
 import { deleteObjects, findOwned, reconcileObjects } from './derived-objects.ts';
 import { loadEnvironment } from './environment.ts';
+import { requireRoomInEnvironment } from './team-rules.ts';
 import type { NestedRequests } from '../../../request/nested-requests.ts';
 
 /**
@@ -165,6 +166,7 @@ async function writeHostGroup(
   services: readonly HostedService[],
 ): Promise<void> {
   const { name } = group;
+  if (group.derived.length === 0) await requireRoomInEnvironment(requests, 'host groups', name);
   const mount = findRoleMount(requests, group, 'approle') ?? appRoleMount;
   const role = `${mount}role/${getHostGroupRoleName(name)}`;
   // Replacing the role would delete the secret IDs of all hosts.

@@ -1,4 +1,9 @@
 // What a service takes from the environment of a team, and the limits that teams put on every service.
+import { LockstepError } from '@lockstep/contract/errors';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { hostGroupPrefix, servicePrefix } from '../../../apply/services/records.ts';
+import type { NestedRequests } from '../../../request/nested-requests.ts';
+import { listOwnedNames } from '../../access/teams/owned-objects.ts';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { ParsedService } from '@lockstep/service/parse-definition';
@@ -9,6 +14,32 @@ import type { Scope } from '../../../request/scope.ts';
 import { findEnvironmentOfName, findEnvironmentOfService, findTeamOfGroup } from '../../../request/teams/find-team.ts';
 
 type Reader = Pick<StateReader, 'state'>;
+
+/**
+ * Maximum services and host groups of an environment. Each has a policy, so one member could otherwise use up the
+ * namespace's services and policies. A team with all 16 environments uses less than two thirds of either.
+ */
+const environmentLimits = {
+  services: { prefix: servicePrefix, max: 200 },
+  'host groups': { prefix: hostGroupPrefix, max: 64 },
+} as const;
+
+/** @throws {LockstepError} `failed-precondition` if the environment of a new object is full. `sudo` is exempt. */
+export async function requireRoomInEnvironment(
+  { runtime, scope, call }: NestedRequests,
+  kind: keyof typeof environmentLimits,
+  name: string,
+): Promise<void> {
+  const environment = findEnvironmentOfName(runtime, scope, name)?.group;
+  if (environment === undefined || call.caller?.hasSudo === true) return;
+  const { prefix, max } = environmentLimits[kind];
+  const state = ignoreConflicts(runtime.state(scope.mounts.service), 'concurrent writes may exceed the limit slightly');
+  if ((await listOwnedNames(state, prefix, environment)).length < max) return;
+  throw new LockstepError(
+    'failed-precondition',
+    `environment "${environment}" may have at most ${max} ${kind}; remove one, or ask an administrator to add "${name}"`,
+  );
+}
 
 /** Returns the default `owner` and `runs_on` of a service. Only a service of an environment has them. */
 export function findServiceDefaults(runtime: Reader, scope: Scope, service: string): JsonObject {

@@ -45,7 +45,7 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { findFileReservation } from '@lockstep/service/delivery/reserved-variables';
 import { listKvRequirements } from '@lockstep/service/required-fields';
 import { findRequestViolation } from './allowed-requests.ts';
-import { requireOwnEnvironment } from './team-rules.ts';
+import { requireOwnEnvironment, requireRoomInEnvironment } from './team-rules.ts';
 
 /** A node of an earlier version cannot parse such files, and would derive another delivery. */
 const fileKindsFactVersion = 15;
@@ -88,6 +88,7 @@ export async function writeService(
       'failed-precondition',
     );
   if (before === undefined) expectBelow(call.state, serviceCountKey, servicesPerNamespaceMax);
+  if (before === undefined) await requireRoomInEnvironment(requests, 'services', name);
   const groups = listPlaceGroups(definition.runs_on);
   const oldGroups = listPlaceGroups(before?.definition.runs_on);
   // Each group can need a retirement of its own.
