@@ -43,3 +43,21 @@ test("keeps a member from using up the namespace's services", async () => {
   await lead.write('sys/services/shop-production-a', {});
   await admin.write('sys/services/shop-dev-200', {});
 });
+
+test("counts the removed hosts of all of an environment's groups in one share, within that of its team", async () => {
+  const { admin } = await createShop(node, 'retirements');
+  await admin.write('sys/teams/billing', {});
+  const store = node.runtime.state(clusterMounts.token);
+  const listKeys = async () => new Set(await store.keys({ prefix: 'retirement/', limit: 1_000 }));
+  const listShares = async (group: string): Promise<ReadonlySet<string>> => {
+    const before = await listKeys();
+    for (const action of ['invite', 'remove']) await admin.write(`sys/hosts/groups/${group}/${action}`, { name: 'a' });
+    const [key = ''] = (await listKeys()).difference(before);
+    return new Set(readRetirement(store, key.slice('retirement/'.length))?.shares);
+  };
+  const own = await listShares('shop-dev-a');
+  const countSeparate = async (group: string) => (await listShares(group)).difference(own).size;
+  expect(await countSeparate('shop-dev-b')).toBe(0);
+  expect(await countSeparate('shop-production')).toBe(1);
+  expect(await countSeparate('billing-dev')).toBe(2);
+});

@@ -22,6 +22,7 @@ import type { FactRecord } from '../../../apply/transaction.ts';
 import type { LoginRetirement } from '../../../request/runtime-features.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { getCallScope, getRoutingState, getTenantId, listEnclosingTenants } from '../../../request/scope.ts';
+import { findEnvironmentOfName } from '../../../request/teams/find-team.ts';
 import { findCallerScope } from './authority.ts';
 import { countRoom, toFactRecord } from './store.ts';
 
@@ -45,7 +46,7 @@ export function buildRetirement(
     principal,
     allowsLaterLinks,
     tenant: getTenantId(call.namespace),
-    shares: listShares(call, team),
+    shares: listShares(runtime, call, team),
     retiredMs: findRetirementTimeMs(runtime, call, principal),
     expiresMs: findLatestTimeMs(call, createdMs) + 1_000 * findUnstoredTtlSecondsMax(runtime, call),
     containment: undefined,
@@ -90,7 +91,8 @@ export function requireRoomToRetire(runtime: StateReader, call: Call, team: Team
 }
 
 function hasRoomToRetire(runtime: StateReader, call: Call, team: Team, reserved = 0): boolean {
-  if (countRoom(runtime, 'retirements', getTenantId(call.namespace), listShares(call, team)) > reserved) return true;
+  if (countRoom(runtime, 'retirements', getTenantId(call.namespace), listShares(runtime, call, team)) > reserved)
+    return true;
   const isOperator = call.caller?.hasSudo === true && findCallerScope(runtime, call).id === rootNamespace;
   return isOperator && countRoom(runtime, 'retirements', rootNamespace) > 0;
 }
@@ -106,14 +108,19 @@ export function requireUncontained(runtime: StateReader, subject: string, princi
     );
 }
 
-/** A child namespace has a share, as have all host groups together, because their users can create further teams. */
-function listShares(call: Call, { kind, name }: Team): readonly string[] {
+/**
+ * A child namespace has a share, as have all host groups together, because their users can create further groups. For
+ * the same reason, an environment has one share for all its groups, within that of its team.
+ */
+function listShares(runtime: StateReader, call: Call, { kind, name }: Team): readonly string[] {
   const scope = getCallScope(call);
   const child = listEnclosingTenants(scope).slice(-2, -1);
+  const found = findEnvironmentOfName(runtime, scope, name.toLowerCase());
   const names = [
     ...child,
     ...(kind === 'owner' ? [] : [`${scope.id}/${kind}`]),
-    `${scope.id}/${kind}/${name.toLowerCase()}`,
+    ...(found === undefined ? [] : [`${scope.id}/team/${kind}/${found.team.name}`]),
+    `${scope.id}/${kind}/${found?.group ?? name.toLowerCase()}`,
   ];
   return names.map((one) => hash('sha256', one, 'base64url').slice(0, 10));
 }
