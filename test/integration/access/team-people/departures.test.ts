@@ -4,7 +4,8 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import type { TestClient } from '../../../support/test-client.ts';
 import { waitUntil } from '../../../support/wait.ts';
-import { logInOnHost } from '../../workloads/services/team.fixture.ts';
+import { grantPolicy } from '../../../support/tenants.fixture.ts';
+import { logInOnHost, rule } from '../../workloads/services/team.fixture.ts';
 import { createShop } from '../teams/teams.fixture.ts';
 import { hire, password, remove, writeLeasingRole } from './people.fixture.ts';
 
@@ -117,6 +118,15 @@ describe('a departure', () => {
     expect(listNames(review)).toEqual(['host test-1', 'service shop-staging-api', 'person friend']);
     expect(await service.status('GET', 'secret/data/shop/staging/api')).toBe(200);
   });
+});
+
+test('a former lead keeps no protected environment to which she has admitted herself', async () => {
+  await put('shop/production/kept', { key: 'a' });
+  const pat = await hire(lead, 'pat', { lead: true });
+  await pat.write('sys/teams/shop/people/add', { name: 'pat', environment: 'production' });
+  await lead.write('sys/teams/shop/people/remove', { name: 'pat', lead: true });
+  expect(await pat.status('GET', 'secret/data/shop/production/kept')).toBe(403);
+  expect(await pat.status('GET', 'secret/subkeys/shop/production/kept')).toBe(200);
 });
 
 test('protecting an open environment lists what members have read there, and their hosts', async () => {

@@ -100,14 +100,16 @@ function withdrawInvitation({ call, team, request, only }: Removal): Decision<Id
   return { facts: [{ type: 'userInvitationRemoved', name }], reply: { data: summary } };
 }
 
-/** Ends the direct memberships. Whoever only stops being a lead stays a member. */
+/** Ends the direct memberships. A former lead stays a member, without the admissions that she could give herself. */
 async function leaveGroups(
   removal: Removal,
   memberId: string,
 ): Promise<{ readonly facts: readonly IdentityFact[]; readonly summary: RemovedPerson }> {
   const { call, team, request, only } = removal;
   const direct = listDirectGroups(call.state, memberId);
-  const left = (only === undefined ? team.all : [only]).filter((group) => direct.some(({ id }) => id === group.id));
+  const held = team.all.filter((group) => direct.some(({ id }) => id === group.id));
+  const isDemoted = request.lead && held.includes(team.leads);
+  const left = held.filter((group) => only === undefined || group === only || (isDemoted && group !== team.members));
   const facts = left.flatMap((group) => buildMembershipChange(group, { removed: [memberId] }, call.now));
   if (left.some(({ id }) => id === team.leads.id)) {
     await requireOtherLead(removal, memberId);
