@@ -118,6 +118,20 @@ describe('a departure', () => {
     expect(listNames(review)).toEqual(['host test-1', 'service shop-staging-api', 'person friend']);
     expect(await service.status('GET', 'secret/data/shop/staging/api')).toBe(200);
   });
+
+  test('lists what a host that she invited has read, if that host has been removed', async () => {
+    await put('shop/dev/laptop', { key: 'a' });
+    await lead.write('sys/services/shop-dev-laptop-api', {
+      runs_on: { hosts: 'shop-dev-laptop' },
+      env_from: ['secret/shop/dev/laptop'],
+    });
+    const oli = await hire(lead, 'oli');
+    const host = await enrollHost(oli, 'shop-dev-laptop', 'laptop');
+    const service = await logInOnHost(host, 'shop-dev-laptop', 'shop-dev-laptop-api');
+    await service.read('secret/data/shop/dev/laptop');
+    await oli.write('sys/hosts/groups/shop-dev-laptop/remove', { name: 'laptop' });
+    expect(listNames((await remove(lead, 'oli')).replace)).toEqual(['secret secret/shop/dev/laptop']);
+  });
 });
 
 test('a former lead keeps no protected environment to which she has admitted herself', async () => {

@@ -60,7 +60,7 @@ export interface Exposed {
   readonly oldestWrittenMs?: number;
 }
 
-interface ListingOptions {
+interface ListingOptions extends Pick<CallerSearch, 'countsHandover'> {
   readonly flush: MemberFlush;
   /** The cluster time from which this cluster has refused the principal. */
   readonly blockedMs: number;
@@ -113,13 +113,12 @@ export async function listExposures(
       yield record;
     }
   }
-  const search = { runtime, home, containment, limit };
+  const search = { ...options, runtime, home, containment, limit };
   const linked = await findLinkedCallers(search);
   const carrier = new ReadCarrier(runtime);
   const principals = new Set(containment.principals);
   const listing: Listing = {
     ...search,
-    ...options,
     principals,
     linked,
     carrier,

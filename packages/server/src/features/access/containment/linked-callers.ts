@@ -21,6 +21,8 @@ export interface CallerSearch {
   /** The namespace of the containment. */
   readonly home: Scope;
   readonly containment: Containment;
+  /** Selects callers also if the containment spares their handover. It gets the entity that received the handover. */
+  readonly countsHandover?: (entityId: string) => boolean;
   /** Ends a scan of the record when the search is out of time. */
   readonly limit: <T>(records: AsyncIterable<T>) => AsyncIterable<T>;
 }
@@ -37,7 +39,7 @@ export interface LinkedCallers {
  * Callers record entities and not credentials, so a contained credential also selects the other callers of its holder.
  */
 export async function findLinkedCallers(search: CallerSearch): Promise<LinkedCallers> {
-  const { runtime, containment } = search;
+  const { runtime, containment, countsHandover } = search;
   const { kind, callerId, sparedUntilMs, blockedMs, createdMs } = containment;
   const principals = new Set(containment.principals);
   const named = [containment.entityId, ...containment.principals.map((one) => parsePrincipal(one, 'entity')?.id ?? '')];
@@ -57,8 +59,11 @@ export async function findLinkedCallers(search: CallerSearch): Promise<LinkedCal
       principals.has(login) ||
       entityIds.has(entityId) ||
       linkedEntities.some(
-        (one) =>
-          (entityIds.has(one.entityId) || one.entityId === predecessorId) && (includesHandovers || !one.isHandedOver),
+        (one, at) =>
+          (entityIds.has(one.entityId) || one.entityId === predecessorId) &&
+          (includesHandovers ||
+            !one.isHandedOver ||
+            countsHandover?.(linkedEntities[at + 1]?.entityId ?? entityId) === true),
       ) ||
       (series !== undefined && tokenSeries.slice(0, entityId === '' ? -1 : undefined).includes(series)),
     isTraceable: entityIds.size > 0 || series !== undefined || isUnusedToken || kind === 'spiffe-id',

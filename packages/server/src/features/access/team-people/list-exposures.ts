@@ -69,9 +69,17 @@ export async function listTeamExposures(
       path.endsWith('*') && `secret/data/${team.name}/`.startsWith(path.slice(0, -1));
     const includes = (path: string): boolean => isOwnedPath(team, environments, path) || coversTeam(path);
     const principal = await describePeople(search);
+    // A host that has been removed is not listed for review, so its reads count as those of its inviter.
+    const countsHandover = (entityId: string): boolean => readEntity(call.state, entityId) === undefined;
     // The search yields, and has limits of its own.
     const { exposed, gaps } = await withoutWorkBudget(() =>
-      listExposures(runtime, call, principal, { flush, blockedMs: flush.nowMs, includes, countsWrites: true }),
+      listExposures(runtime, call, principal, {
+        flush,
+        blockedMs: flush.nowMs,
+        includes,
+        countsWrites: true,
+        countsHandover,
+      }),
     );
     const current = await omitMovedSecrets(search, exposed);
     const used = (await mapYielding(current, (one) => describeUse(search, one))).flat();
@@ -123,7 +131,7 @@ async function listEntityIds({ state }: Call, id: string): Promise<ReadonlySet<s
   return entityIds;
 }
 
-/** The result spares what they have handed over, so the reads of a host that she invited do not count as hers. */
+/** The result spares what they have handed over, so the reads of a host that they invited do not count as theirs. */
 async function describePeople({ call, scope, entityIds }: Search): Promise<Containment> {
   const nowMs = getLogTimeMs(call);
   const created = await mapYielding([...entityIds], (id) => readEntity(call.state, id)?.createdMs ?? 0);
