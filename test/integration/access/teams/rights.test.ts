@@ -226,6 +226,26 @@ test('reports what members read before a protection, and who else can read', asy
   expect(await shop.member.status('GET', 'sys/teams/shop/readers')).toBe(403);
 });
 
+test('reports who else can obtain the credentials of a protected environment, or invite its hosts', async () => {
+  const shop = await createShop(node, 'credentials');
+  await shop.admin.write('sys/mounts/database', { type: 'database' });
+  await shop.admin.write('pki/roles/shop-production-web', { key_type: 'ec' });
+  const rules = {
+    accounts: rule('database/creds/*', 'read'),
+    certificates: rule('pki/issue/shop-production-web', 'update'),
+    hosts: rule('sys/hosts/groups/shop-*', 'update'),
+    unrelated: rule('database/creds/shop-dev', 'read') + rule('pki/issue/*', 'read'),
+  };
+  for (const [name, policy] of Object.entries(rules)) {
+    await shop.admin.write(`sys/policies/acl/${name}`, { policy });
+    await logInNewUser(shop.admin, name, [name]);
+  }
+  const { environments } = (await shop.lead.read('sys/teams/shop/readers')) as TeamReaders;
+  expect(new Set(environments['production']?.other_readers.flatMap(({ policies }) => policies))).toEqual(
+    new Set(['admin', 'accounts', 'certificates', 'hosts']),
+  );
+});
+
 test('adopts an earlier team without interrupting its service', async () => {
   const earlier = await createTeam(
     admin,

@@ -1,10 +1,14 @@
-// Lists the services and host groups of an environment. `environment` is its full name, such as `shop-staging`.
+// Lists the objects of an environment. `environment` is its full name, such as `shop-staging`.
+import type { Call } from '@lockstep/contract/engine';
+import { getStringArrayField } from '@lockstep/contract/json';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { HostGroup } from '../../../apply/services/facts.generated.ts';
 import { hostGroupPrefix, readHostGroup, readServiceRecord, servicePrefix } from '../../../apply/services/records.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
-import type { Scope } from '../../../request/scope.ts';
+import { findTarget, readAsServer } from '../../../request/nested-requests.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
+import { getCallScope, type Scope } from '../../../request/scope.ts';
 import { findEnvironmentOfName } from '../../../request/teams/find-team.ts';
 
 type Reader = Pick<StateReader, 'state'>;
@@ -46,4 +50,23 @@ export async function listOwnedNames(
   const names = state.get(prefix + environment) === undefined ? [] : [environment];
   for await (const key of scanKeys(state, `${prefix}${environment}-`)) names.push(key.slice(prefix.length));
   return names;
+}
+
+/** @param collection - Such as `pki/roles`. */
+export async function listOwnedRoles(
+  runtime: Runtime,
+  call: Call,
+  collection: string,
+  environment: string,
+): Promise<readonly string[]> {
+  return (await listKeys(runtime, call, collection)).filter((one) =>
+    `${one.toLowerCase()}-`.startsWith(`${environment}-`),
+  );
+}
+
+/** Lists an API path with the server's authority. The list is empty if no mount serves the path. */
+export async function listKeys(runtime: Runtime, call: Call, path: string): Promise<readonly string[]> {
+  const target = findTarget(runtime, getCallScope(call), 'list', path);
+  const data = target && (await runtime.withoutTracking(() => readAsServer(runtime, call, target)));
+  return getStringArrayField(data, 'keys');
 }

@@ -2,7 +2,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { enrollmentRulePrefix } from '@lockstep/auth/identity/hosts/records';
 import { LockstepError } from '@lockstep/contract/errors';
-import { getStringArrayField } from '@lockstep/contract/json';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { ServicePlace } from '@lockstep/reports/service-reports';
 import { getEnrollmentRulePath } from '@lockstep/service/names';
@@ -19,9 +18,16 @@ import {
   serviceCountKey,
   servicePrefix,
 } from '../../../apply/services/records.ts';
-import { findTarget, type NestedRequests, readAsServer } from '../../../request/nested-requests.ts';
+import type { NestedRequests } from '../../../request/nested-requests.ts';
 import { findEnvironmentOfName } from '../../../request/teams/find-team.ts';
-import { isServiceOwner, listOwnedHostGroups, listOwnedNames, listOwnedServices } from './owned-objects.ts';
+import {
+  isServiceOwner,
+  listKeys,
+  listOwnedHostGroups,
+  listOwnedNames,
+  listOwnedRoles,
+  listOwnedServices,
+} from './owned-objects.ts';
 
 /** The collections whose roles belong to an environment by their names. */
 const roleCollections = ['database/roles', 'database/static-roles', 'pki/roles'];
@@ -119,16 +125,11 @@ async function findClaimedObject(
 ): Promise<string | undefined> {
   const { runtime, scope, call } = requests;
   const name = getTeamGroupName(team, environment);
-  const list = async (path: string): Promise<readonly string[]> => {
-    const target = findTarget(runtime, scope, 'list', path);
-    const data = target && (await runtime.withoutTracking(() => readAsServer(runtime, call, target)));
-    return getStringArrayField(data, 'keys');
-  };
-  const entries = await list(`secret/metadata/${team}/`);
+  const entries = await listKeys(runtime, call, `secret/metadata/${team}/`);
   if (entries.includes(environment) || entries.includes(`${environment}/`))
     return getEnvironmentFolder({ team, environment });
   for (const collection of roleCollections) {
-    const role = (await list(collection)).find((one) => `${one.toLowerCase()}-`.startsWith(`${name}-`));
+    const role = (await listOwnedRoles(runtime, call, collection, name))[0];
     if (role !== undefined) return `${collection}/${role}`;
   }
   const [service] = await listOwnedNames(runtime.state(scope.mounts.service), servicePrefix, name);
