@@ -224,6 +224,8 @@ export type PathReport = Report & {
     readonly created: string;
     /** The last reads of the callers that are not known to have read this version, or whose hosts report another. */
     readonly not_read_by: Page<ReportedUse>;
+    /** Whether `not_read_by` omits a caller that the client may not see. Set only for a secret of its own team. */
+    readonly has_hidden_readers?: boolean;
   } | null;
   /** Set for a KV secret if the request has `copies`. */
   readonly copies?: CopySearchReport | undefined;

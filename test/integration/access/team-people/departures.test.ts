@@ -188,6 +188,20 @@ describe('access reports', () => {
     expect(await member.status('POST', 'sys/access/principal', { body: { name: 'stranger' } })).toBe(404);
   });
 
+  test('say whether a reader outside the team has an old version, without naming her', async () => {
+    const path = 'secret/data/shop/production/smtp';
+    await put('shop/production/smtp', { key: 'old' });
+    const outsider = await grantPolicy(admin, 'smtp', `path "${path}" { capabilities = ["read"] }`);
+    await outsider.read(path);
+    await put('shop/production/smtp', { key: 'new' });
+    const readVersion = async () => (await report(lead, path)).current_version;
+    expect(await readVersion()).toMatchObject({ not_read_by: { total: 0 }, has_hidden_readers: true });
+    await outsider.read(path);
+    expect(await readVersion()).toMatchObject({ has_hidden_readers: false });
+    const reviewer = await grantPolicy(admin, 'reviewer', rule(path, 'read') + rule('sys/access/path', 'read'));
+    expect((await report(reviewer, path)).current_version).not.toHaveProperty('has_hidden_readers');
+  });
+
   test('show a protected environment only to leads', async () => {
     await put('shop/production/mail', { key: 'a' });
     expect(await member.status('GET', 'sys/access/path?path=secret/shop/production/mail')).toBe(403);

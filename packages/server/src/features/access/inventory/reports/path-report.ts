@@ -18,7 +18,7 @@ import { findCopies } from '../copies/find-copies.ts';
 import { sliceToPage } from './pages.ts';
 import { formatTime, listForwardedPaths, type ReportBody, type ReportContext } from './context.ts';
 import { findConsumedObject, readSettings } from './engine-objects.ts';
-import { UseCollector } from './format-uses.ts';
+import { isUseVisible, UseCollector } from './format-uses.ts';
 import { isContained, listHostIds, type Use } from './recorded-uses.ts';
 import { iterateUsesAndCarriedReads } from './secret-readers.ts';
 import { findWhoCan } from './who-can.ts';
@@ -71,12 +71,15 @@ export async function reportPath(
     if (known === undefined || isCurrent(use.revision) || (!isCurrent(known.revision) && known.lastMs < use.lastMs))
       readers.set(identifyReader(use), use);
   }
+  let hasHiddenReaders = false;
   for (const use of readers.values()) {
     await context.pace();
     const isOutdated =
       (!isCurrent(use.revision) && !isAuthor(use)) ||
       !(await listReportedVersions(context, located, use)).every(isCurrent);
-    if (isOutdated && !isContained(context, use) && !(await hasEnded(context, use.caller))) outdated.add(use);
+    if (!isOutdated || isContained(context, use) || (await hasEnded(context, use.caller))) continue;
+    outdated.add(use);
+    hasHiddenReaders ||= !isUseVisible(context, use);
   }
   return {
     kind: 'path',
@@ -89,7 +92,12 @@ export async function reportPath(
     current_version:
       secret === undefined || secret.version === 0
         ? null
-        : { version: secret.version, created: formatTime(secret.writtenMs), not_read_by: await outdated.toPage() },
+        : {
+            version: secret.version,
+            created: formatTime(secret.writtenMs),
+            not_read_by: await outdated.toPage(),
+            ...(context.visibility.isOfOwnEnvironment(scope, path) && { has_hidden_readers: hasHiddenReaders }),
+          },
     copies: searched && secret && (await reportCopies(context, located, searched)),
   };
 }

@@ -2,6 +2,7 @@ import { readEntity, readGroup, resolveDescendantGroups } from '@lockstep/auth/i
 import type { ObjectReference } from '@lockstep/reports/access-reports';
 import { servicePolicyPrefix } from '@lockstep/service/names';
 import { teamPolicyPrefix } from '@lockstep/service/team-names';
+import { readEnvironmentOfPath } from '../../../../apply/services/team-environments.ts';
 import type { Permissions } from '../../../../request/authorize/authenticate.ts';
 import type { StateReader } from '../../../../request/runtime-interfaces.ts';
 import type { Scope } from '../../../../request/scope.ts';
@@ -48,6 +49,12 @@ export class TeamVisibility {
     if (kind !== 'policy') return false;
     if (name.startsWith(teamPolicyPrefix)) return this.#isTeamGroup(name.slice(teamPolicyPrefix.length));
     return name.startsWith(servicePolicyPrefix) && this.#isService(name.slice(servicePolicyPrefix.length));
+  }
+
+  hasPath(apiPath: string): boolean {
+    return this.#groups.has(
+      readEnvironmentOfPath(this.#runtime.state(this.#scope.mounts.service), apiPath)?.group ?? '',
+    );
   }
 
   #isTeamGroup(name: string): boolean {

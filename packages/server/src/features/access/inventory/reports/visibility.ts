@@ -64,6 +64,11 @@ export class Visibility {
     return this.showsAll(scope) || this.#allows(scope, path, 'read');
   }
 
+  /** Reports whether a path belongs to an environment that the client may use through its team. */
+  isOfOwnEnvironment(scope: Scope, path: string): boolean {
+    return this.#getTeams(scope).hasPath(path);
+  }
+
   /**
    * Reports whether a change may be evaluated. The errors of an identity's write reveal other names, so reading is not
    * enough.
