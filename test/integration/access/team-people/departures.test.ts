@@ -93,6 +93,23 @@ describe('a departure', () => {
     expect(gaps).toEqual([]);
   });
 
+  test('lists the copies of the versions that she has read, of several secrets, and of no earlier version', async () => {
+    const value = (name: string): string => `the-value-of-${name}`;
+    await put('shop/dev/first', { key: value('earlier') });
+    await put('shop/dev/first', { key: value('read') });
+    const uma = await hire(lead, 'uma');
+    await uma.read('secret/data/shop/dev/first');
+    await put('shop/dev/first', { key: value('later') });
+    await put('shop/dev/second', { key: value('written') }, uma);
+    await put('shop/dev/second', { key: value('replacement') });
+    await put('shop/production/copies', { EARLIER: value('earlier'), READ: value('read'), WRITTEN: value('written') });
+    const { replace } = await remove(lead, 'uma');
+    expect(listNames(replace.filter(({ kind }) => kind === 'copy'))).toEqual([
+      'copy secret/shop/production/copies#READ',
+      'copy secret/shop/production/copies#WRITTEN',
+    ]);
+  });
+
   test('lists her certificates, hosts, services and invited people, but not what those have read', async () => {
     await admin.write('pki/roles/shop-staging', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
     await put('shop/staging/api', { key: 'a' });

@@ -2,6 +2,7 @@ import { startPostgresql } from '@lockstep/engine-database/test-servers/postgres
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import type { TestClient } from '../../../support/test-client.ts';
+import { waitUntil } from '../../../support/wait.ts';
 import { createShop, grantAccess, setEnvironments } from './teams.fixture.ts';
 
 const node = await startTestNode();
@@ -71,4 +72,14 @@ test('gives the accounts of a protected environment to leads, and to a member af
 test('does not let a lead take a role by adding an environment', async () => {
   await admin.write('database/roles/shop-admin', role);
   expect(await setEnvironments(lead, { admin: {} })).toMatch(/^403.*would own database\/roles\/shop-admin/);
+});
+
+test("revokes a member's accounts when their environment is protected, and keeps a lead's", async () => {
+  const [ofMember, ofLead] = await Promise.all(
+    [member, lead].map((one) => one.read<string>('database/creds/shop-staging', 'lease_id')),
+  );
+  expect(await setEnvironments(lead, { staging: {} })).toMatch(/^200/);
+  const lookUp = (lease_id: unknown) => admin.status('POST', 'sys/leases/lookup', { body: { lease_id } });
+  await waitUntil(async () => (await lookUp(ofMember)) === 400, 'the revocation');
+  expect(await lookUp(ofLead)).toBe(200);
 });
