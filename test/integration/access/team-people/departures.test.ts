@@ -4,7 +4,8 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import type { TestClient } from '../../../support/test-client.ts';
 import { waitUntil } from '../../../support/wait.ts';
-import { logInOnHost } from '../../workloads/services/team.fixture.ts';
+import { grantPolicy } from '../../../support/tenants.fixture.ts';
+import { logInOnHost, rule } from '../../workloads/services/team.fixture.ts';
 import { createShop } from '../teams/teams.fixture.ts';
 import { hire, password, remove, writeLeasingRole } from './people.fixture.ts';
 
@@ -92,6 +93,23 @@ describe('a departure', () => {
     expect(gaps).toEqual([]);
   });
 
+  test('lists the copies of the versions that she has read, of several secrets, and of no earlier version', async () => {
+    const value = (name: string): string => `the-value-of-${name}`;
+    await put('shop/dev/first', { key: value('earlier') });
+    await put('shop/dev/first', { key: value('read') });
+    const uma = await hire(lead, 'uma');
+    await uma.read('secret/data/shop/dev/first');
+    await put('shop/dev/first', { key: value('later') });
+    await put('shop/dev/second', { key: value('written') }, uma);
+    await put('shop/dev/second', { key: value('replacement') });
+    await put('shop/production/copies', { EARLIER: value('earlier'), READ: value('read'), WRITTEN: value('written') });
+    const { replace } = await remove(lead, 'uma');
+    expect(listNames(replace.filter(({ kind }) => kind === 'copy'))).toEqual([
+      'copy secret/shop/production/copies#READ',
+      'copy secret/shop/production/copies#WRITTEN',
+    ]);
+  });
+
   test('lists her certificates, hosts, services and invited people, but not what those have read', async () => {
     await admin.write('pki/roles/shop-staging', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
     await put('shop/staging/api', { key: 'a' });
@@ -117,6 +135,29 @@ describe('a departure', () => {
     expect(listNames(review)).toEqual(['host test-1', 'service shop-staging-api', 'person friend']);
     expect(await service.status('GET', 'secret/data/shop/staging/api')).toBe(200);
   });
+
+  test('lists what a host that she invited has read, if that host has been removed', async () => {
+    await put('shop/dev/laptop', { key: 'a' });
+    await lead.write('sys/services/shop-dev-laptop-api', {
+      runs_on: { hosts: 'shop-dev-laptop' },
+      env_from: ['secret/shop/dev/laptop'],
+    });
+    const oli = await hire(lead, 'oli');
+    const host = await enrollHost(oli, 'shop-dev-laptop', 'laptop');
+    const service = await logInOnHost(host, 'shop-dev-laptop', 'shop-dev-laptop-api');
+    await service.read('secret/data/shop/dev/laptop');
+    await oli.write('sys/hosts/groups/shop-dev-laptop/remove', { name: 'laptop' });
+    expect(listNames((await remove(lead, 'oli')).replace)).toEqual(['secret secret/shop/dev/laptop']);
+  });
+});
+
+test('a former lead keeps no protected environment to which she has admitted herself', async () => {
+  await put('shop/production/kept', { key: 'a' });
+  const pat = await hire(lead, 'pat', { lead: true });
+  await pat.write('sys/teams/shop/people/add', { name: 'pat', environment: 'production' });
+  await lead.write('sys/teams/shop/people/remove', { name: 'pat', lead: true });
+  expect(await pat.status('GET', 'secret/data/shop/production/kept')).toBe(403);
+  expect(await pat.status('GET', 'secret/subkeys/shop/production/kept')).toBe(200);
 });
 
 test('protecting an open environment lists what members have read there, and their hosts', async () => {
@@ -162,6 +203,20 @@ describe('access reports', () => {
     expect(JSON.stringify(seen)).not.toMatch(/stranger|billing|foreign/);
     expect(JSON.stringify(await report(admin, path))).toContain('stranger');
     expect(await member.status('POST', 'sys/access/principal', { body: { name: 'stranger' } })).toBe(404);
+  });
+
+  test('say whether a reader outside the team has an old version, without naming her', async () => {
+    const path = 'secret/data/shop/production/smtp';
+    await put('shop/production/smtp', { key: 'old' });
+    const outsider = await grantPolicy(admin, 'smtp', `path "${path}" { capabilities = ["read"] }`);
+    await outsider.read(path);
+    await put('shop/production/smtp', { key: 'new' });
+    const readVersion = async () => (await report(lead, path)).current_version;
+    expect(await readVersion()).toMatchObject({ not_read_by: { total: 0 }, has_hidden_readers: true });
+    await outsider.read(path);
+    expect(await readVersion()).toMatchObject({ has_hidden_readers: false });
+    const reviewer = await grantPolicy(admin, 'reviewer', rule(path, 'read') + rule('sys/access/path', 'read'));
+    expect((await report(reviewer, path)).current_version).not.toHaveProperty('has_hidden_readers');
   });
 
   test('show a protected environment only to leads', async () => {
