@@ -121,7 +121,9 @@ test.each([{ run: 'true' }, { service: 'shop-production-deploy' }])(
 );
 
 test('the GitLab job installs the CLI, and gets its secret', async () => {
-  await site.follow(site.readPage('docs/services/ci.md').replace('{ github:', '{ gitlab:').replace('apply -f', 'apply --yes -f'));
+  await site.follow(
+    site.readPage('docs/services/ci.md').replace('{ github:', '{ gitlab:').replace('apply -f', 'apply --yes -f'),
+  );
   const job = parse(readSample('.gitlab-ci.yml')).deploy;
   const { home, env } = createUser();
   const redirect = `git config --global url.file://${folder.path}/.insteadOf https://gitlab-ci-token:token@localhost/acme/`;
