@@ -85,10 +85,13 @@ function toJson({ items, workloads }: AgentStatus): JsonObject {
 }
 
 function formatStatus({ items, workloads }: AgentStatus): string {
+  // A service's SPIFFE ID follows from its name.
+  const hasOnlyServices = workloads.every(({ service }) => service !== undefined);
+  const subject = hasOnlyServices ? 'Service' : 'Workload';
   const summary = workloads.map(({ name, isReady, health, spiffeId = '-' }) => [
     name,
     formatServiceState({ ready: isReady, healthy: health === 'healthy' }),
-    spiffeId,
+    ...(hasOnlyServices ? [] : [spiffeId]),
   ]);
   const files = workloads.flatMap((owner) =>
     owner.files.map(({ name, state, version = '-', expiresMs }) => [
@@ -108,9 +111,9 @@ function formatStatus({ items, workloads }: AgentStatus): string {
       .map(({ name, expiresMs, error = '-' }) => [owner.name, name, formatTime(expiresMs) ?? '-', error]),
   );
   return [
-    formatFittedTable(['Workload', 'State', 'SPIFFE ID'], summary),
-    formatFittedTable(['Workload', 'File', 'State', 'Expires', 'Version'], files),
-    formatFittedTable(['Workload', 'Item', 'Expires', 'Last error'], details),
+    formatFittedTable([subject, 'State', ...(hasOnlyServices ? [] : ['SPIFFE ID'])], summary),
+    formatFittedTable([subject, 'File', 'State', 'Expires', 'Version'], files),
+    formatFittedTable([subject, 'Item', 'Expires', 'Last error'], details),
     ...workloads.flatMap(describeService),
   ].join('\n');
 }
