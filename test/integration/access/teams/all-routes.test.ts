@@ -67,7 +67,7 @@ async function listSuccesses(session: TestClient, folder: string): Promise<reado
     const method = methods[route.operation];
     const { status, text } = ['POST', 'PATCH'].includes(method)
       ? await session.call(method, path, { agent, body: fields })
-      : await session.call(method, `${path}?${new URLSearchParams(fields)}`, { agent });
+      : await session.call(method, `${path}?${new URLSearchParams(fields).toString()}`, { agent });
     expect(text, `${method} ${path}`).not.toContain(canary);
     const isNamed = inPath.length + required.length > 0 || text.includes(group) || text.includes(folder);
     if (status < 300 && isNamed) successes.add(`${method} ${mount}${route.path}`);
@@ -108,4 +108,16 @@ test.each([
   ['service', 'shop/dev2', general],
 ] as const)('gives the %s no value of %s, and no change there', async (caller, folder, expected) => {
   expect(await listSuccesses(callers[caller], folder)).toEqual(expected);
+});
+
+test('checks each request of a batch', async () => {
+  const headers = { 'X-Vault-Token': member.token, 'X-Vault-Namespace': 'routes' };
+  const requests = ['shop/dev', 'shop/production', 'shop2/dev'].map((folder) => ({
+    method: 'GET',
+    path: `/v1/secret/data/${folder}/api`,
+    headers,
+  }));
+  const options = { token: '', body: { requests }, headers: { 'Content-Type': 'application/json' } };
+  const { text } = await node.client.call('POST', 'sys/batch', options);
+  expect(text.match(/(?<="status":)\d+/g)?.sort()).toEqual(['200', '403', '403']);
 });
