@@ -136,6 +136,27 @@ describe('a departure', () => {
     expect(await service.status('GET', 'secret/data/shop/staging/api')).toBe(200);
   });
 
+  test("lets a lead revoke her certificates, but only those of the team's roles", async () => {
+    for (const role of ['shop-staging', 'billing-staging'])
+      await admin.write(`pki/roles/${role}`, { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+    const pia = await hire(lead, 'pia');
+    await admin.write('sys/teams/billing/people/add', { name: 'pia', invited_by: 'shop' });
+    const issue = (client: TestClient, role: string) =>
+      client.write(`pki/issue/${role}`, { common_name: 'a' }, 'data.serial_number');
+    const serials = [
+      await issue(pia, 'shop-staging'),
+      await issue(pia, 'billing-staging'),
+      await issue(member, 'shop-staging'),
+    ];
+    const { id } = await remove(lead, 'pia');
+    const path = 'sys/teams/shop/people/revoke-certificates';
+    expect(await member.status('POST', path, { body: { id } })).toBe(403);
+    expect(await lead.write(path, { id })).toEqual({ revoked_certificates: 1 });
+    const times = await Promise.all(serials.map((serial) => admin.read(`pki/cert/${serial}`, 'data.revocation_time')));
+    expect(times.map((time) => time !== 0)).toEqual([true, false, false]);
+    expect(await lead.write(path, { id })).toEqual({ revoked_certificates: 0 });
+  });
+
   test('lists what a host that she invited has read, if that host has been removed', async () => {
     await put('shop/dev/laptop', { key: 'a' });
     await lead.write('sys/services/shop-dev-laptop-api', {

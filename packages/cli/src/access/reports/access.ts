@@ -140,7 +140,8 @@ function outdated(connect: SessionFactory): Command {
         if (current.not_read_by.total + total > 0) return 'found';
         // The other gaps are permanent for a reviewer, who may read no secret, and after an old version is destroyed.
         const isInterrupted = gaps.includes('limit') || gaps.includes('quota');
-        return report.evidence.is_complete && !report.is_restricted && !isInterrupted ? 'none' : 'unknown';
+        const hidesReaders = current.has_hidden_readers ?? report.is_restricted;
+        return report.evidence.is_complete && !hidesReaders && !isInterrupted ? 'none' : 'unknown';
       });
     });
 }

@@ -1,25 +1,37 @@
+import { shell } from '@lockstep/contract/command-line';
 import type { TeamExposure, TeamExposures } from '@lockstep/reports/team-people';
 import { getTeamPath } from '@lockstep/service/team-names';
 import type { ApiClient } from '../../connection/api.ts';
 import { formatPrintable } from '../../program/output.ts';
 import { decodeReport } from '../reports/read-report.ts';
 
+interface Selection {
+  readonly id?: string;
+  readonly environments: readonly string[];
+}
+
 /**
  * Reads what to replace and review after people have lost their access.
  *
  * @param selection - Without `id`, it selects the members who cannot use `environments`, as after their protection.
  */
-export async function readExposures(
-  api: ApiClient,
-  team: string,
-  selection: { readonly id?: string; readonly environments: readonly string[] },
-): Promise<TeamExposures> {
-  const { id, environments } = selection;
-  const fields = {
+export async function readExposures(api: ApiClient, team: string, selection: Selection): Promise<TeamExposures> {
+  const path = `${getTeamPath(team)}/people/exposures`;
+  return decodeReport<TeamExposures>(await api.call('read', path, toFields(selection)));
+}
+
+/** Returns a line with the command that revokes the listed certificates, or nothing if there are none. */
+export function suggestRevocation({ replace }: TeamExposures, team: string, selection: Selection): string {
+  if (!replace.some(({ kind, name }) => kind === 'certificate' && name.startsWith('pki/cert/'))) return '';
+  const pairs = Object.entries(toFields(selection)).map(([name, value]) => `${name}=${value}`);
+  return `To revoke the certificates, run: ${shell`lockstep write ${getTeamPath(team)}/people/revoke-certificates ${pairs}`}\n`;
+}
+
+function toFields({ id, environments }: Selection): { readonly [name: string]: string } {
+  return {
     ...(id !== undefined && { id }),
     ...(environments.length > 0 && { environments: environments.join() }),
   };
-  return decodeReport<TeamExposures>(await api.call('read', `${getTeamPath(team)}/people/exposures`, fields));
 }
 
 /** @param who - The subject of a clause, such as a name or "a member". */

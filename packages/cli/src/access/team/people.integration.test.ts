@@ -22,7 +22,7 @@ test('a token without an entity names the founder, who becomes an administrator 
   expect((await root('team create shop', 'ann', 'short', 'short')).err).toContain('at least 8');
   expect(await root('read sys/teams/shop')).toMatchObject({ code: 2 });
   const { out } = await root('team create shop', 'Ann', 'chosen-by-ann', 'chosen-by-ann');
-  const [login = ''] = /login -method.*/.exec(out) ?? [];
+  const [login = ''] = /login --method.*/.exec(out) ?? [];
   expect(await ann(`${login} password=chosen-by-ann`)).toMatchObject({ code: 0 });
   expect(JSON.parse((await ann('token lookup --format=json')).out).data).toMatchObject({
     policies: ['admin', 'default'],
@@ -70,6 +70,23 @@ Review   host test-1, which mia invited
   );
   expect(await mia('token lookup')).toMatchObject({ code: 2 });
   expect((await ann('team remove shop mia')).err).toContain('nobody named "mia"');
+});
+
+test('a lead without sudo finds no outdated reader, and revokes the certificates of a departure', async () => {
+  const [lee, tom] = [createShell(), createShell()];
+  await lee(`login ${(await ann('team add shop lee --lead')).out.trim()} password=chosen-by-lee`);
+  await tom(`login ${(await lee('team add shop tom')).out.trim()} password=chosen-by-tom`);
+  await lee('kv put secret/shop/dev/mail password=first-mail-password');
+  await lee('kv patch secret/shop/dev/mail password=second-mail-password');
+  expect(await lee('access outdated secret/shop/dev/mail')).toMatchObject({ code: 0 });
+
+  await root('secrets enable pki');
+  await root('write pki/root/generate/internal common_name=Root key_type=ec');
+  await root('write pki/roles/shop-dev allowed_domains=example.com allow_subdomains=true key_type=ec ttl=1h');
+  const { out: serial } = await tom('write --field=serial_number pki/issue/shop-dev common_name=a.example.com');
+  const [, revoke = ''] = /certificates, run: lockstep (.*)/.exec((await lee('team remove shop tom')).out) ?? [];
+  expect((await lee(revoke)).out).toMatch(/revoked_certificates +1/);
+  expect(Number((await root(`read --field=revocation_time pki/cert/${serial.trim()}`)).out)).toBeGreaterThan(0);
 });
 
 test('withdraws an invitation', async () => {

@@ -8,7 +8,7 @@ import { formatJson, formatPrintable } from '../../program/output.ts';
 import { requestInvitation } from '../../workloads/host/invitation.ts';
 import { decodeReport } from '../reports/read-report.ts';
 import { type Invitation, printInvitation, withInvitationOptions } from '../user/user.ts';
-import { formatExposures, readExposures } from './exposures.ts';
+import { formatExposures, readExposures, suggestRevocation } from './exposures.ts';
 import { parseTeamName } from './team-name.ts';
 
 interface PersonOptions {
@@ -106,8 +106,9 @@ async function removePerson(
       })
     : undefined;
   if (format === 'json') return terminal.print(formatJson({ ...removed, ...exposures }));
-  if (exposures !== undefined)
-    terminal.print(formatExposures(exposures, options.group === true ? 'its members' : name));
+  if (exposures === undefined) return;
+  terminal.print(formatExposures(exposures, options.group === true ? 'its members' : name));
+  terminal.print(suggestRevocation(exposures, team, { id, environments }));
 }
 
 function describeRemoval(team: string, removed: RemovedPerson, { lead, env }: PersonOptions): string {

@@ -4,11 +4,13 @@ import type { TeamReaders } from '@lockstep/reports/team-reports';
 import { type EnvironmentName, getTeamPath } from '@lockstep/service/team-names';
 import type { ApiClient } from '../../connection/api.ts';
 import { decodeReport } from '../reports/read-report.ts';
-import { formatExposures, readExposures } from './exposures.ts';
+import { formatExposures, readExposures, suggestRevocation } from './exposures.ts';
 
 /** Returns the lists of a departure for all members, and says whether others can read the environment. */
 export async function describeProtection(api: ApiClient, { team, environment }: EnvironmentName): Promise<string> {
-  const lists = formatExposures(await readExposures(api, team, { environments: [environment] }), 'a member');
+  const selection = { environments: [environment] };
+  const exposures = await readExposures(api, team, selection);
+  const lists = formatExposures(exposures, 'a member') + suggestRevocation(exposures, team, selection);
   const others = (await readTeamReaders(api, team)).environments[environment]?.other_readers ?? [];
   return others.length === 0 ? lists : `${lists}Others can still read it: ${shell`lockstep team show ${team}`}\n`;
 }

@@ -84,7 +84,7 @@ export async function revokeMatching<Owner>(
 /**
  * Builds the facts that revoke credentials. A lease is only marked; the scheduler revokes it, fairly across tenants.
  */
-async function buildRevocations(
+export async function buildRevocations(
   runtime: EngineRunner,
   { now, signal }: Pick<Call, 'now' | 'signal'>,
   batch: readonly Credential[],

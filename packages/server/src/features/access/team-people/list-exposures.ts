@@ -15,14 +15,14 @@ import { getServicePath } from '@lockstep/service/names';
 import { parseOwnedName } from '@lockstep/service/team-names';
 import { useResolutionMs } from '../../../apply/inventory/limits.ts';
 import { readServiceRecord } from '../../../apply/services/records.ts';
-import { scanMount } from '../../../background/credential-scans.ts';
 import { resolveKvPath } from '../../../request/routing/kv-path.ts';
-import { listCredentialMounts, resolveMount } from '../../../request/routing/resolve-mount.ts';
+import { resolveMount } from '../../../request/routing/resolve-mount.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope, getTenantId, type Scope } from '../../../request/scope.ts';
 import { type Exposed, listExposures } from '../containment/exposures.ts';
 import type { ListDependencies } from '../containment/status.ts';
 import { type CopySource, findCopies } from '../inventory/copies/find-copies.ts';
+import { scanCertificates } from './certificates.ts';
 import { listDirectMemberIds } from './list-people.ts';
 import { isOwnedPath, selectEnvironments, type TeamGroups } from './team-groups.ts';
 
@@ -104,7 +104,12 @@ export async function listTeamExposures(
 
 const sortByName = (items: readonly TeamExposure[]) => items.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 
-async function selectPeople(call: Call, team: TeamGroups, request: ExposureRequest): Promise<ReadonlySet<string>> {
+/** Returns the IDs of the people that a request names, and of the entities that were merged into them. */
+export async function selectPeople(
+  call: Call,
+  team: TeamGroups,
+  request: Pick<ExposureRequest, 'id' | 'environments'>,
+): Promise<ReadonlySet<string>> {
   let ids = await listEntityIds(call, request.id || team.members.id);
   if (request.id === '') {
     const admitted: ReadonlySet<string>[] = [];
@@ -185,15 +190,10 @@ function toCopySource({ runtime, call, scope }: Search, { path, oldestWrittenMs,
   return { scope, path, versions: from === undefined || to === undefined ? 'all' : { from, to } };
 }
 
-/** Lists the valid certificates that they obtained from the team's roles. They may still have the private keys. */
 async function listCertificates(search: Search): Promise<readonly TeamExposure[]> {
-  const { runtime, call, scope, team, environments, entityIds } = search;
-  const mount = listCredentialMounts(runtime, scope.id).find(({ view }) => view.path === 'pki/');
   const found: TeamExposure[] = [];
-  for await (const one of mount === undefined ? [] : scanMount(runtime, call, scope, mount)) {
-    if (!('stored' in one) || !isOwnedPath(team, environments, `pki/${one.stored.issuePath ?? ''}`)) continue;
-    if (!entityIds.has(toLinkedEntities(one.links).at(-1)?.entityId ?? '')) continue;
-    const { path, name, expiresMs } = one.stored;
+  for await (const { stored } of scanCertificates(search)) {
+    const { path, name, expiresMs } = stored;
     found.push({ kind: 'certificate', name: `pki/${path}`, detail: `for ${name}${describeExpiry(expiresMs)}` });
   }
   return found;

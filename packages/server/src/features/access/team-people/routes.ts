@@ -4,7 +4,14 @@ import { nameLengthMax } from '@lockstep/auth/identity/limits';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 import { type Call, createRouteFactory, type Engine } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, listField, refuseNulls, textField } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  durationField,
+  type FieldValues,
+  listField,
+  refuseNulls,
+  textField,
+} from '@lockstep/contract/fields';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { TenantQueryQueues } from '../../../background/query-queue.ts';
 import { listInvitationMembers } from '../../../request/proven-members.ts';
@@ -13,7 +20,8 @@ import { getCallScope } from '../../../request/scope.ts';
 import type { FlushMembers } from '../inventory/uses/evidence.ts';
 import { invitationTtlSecondsDefault } from '../users/limits.ts';
 import { addPerson } from './add-person.ts';
-import { listTeamExposures } from './list-exposures.ts';
+import { revokeCertificates } from './certificates.ts';
+import { listTeamExposures, selectPeople } from './list-exposures.ts';
 import { listPeople } from './list-people.ts';
 import { removePerson } from './remove-person.ts';
 import { readTeamGroups, requireEnvironment, type TeamGroups } from './team-groups.ts';
@@ -71,6 +79,13 @@ export function createTeamPeopleRoutes(
     if (found === undefined) throw new LockstepError('not-found', `there is no team "${name}"; see lockstep team list`);
     return found;
   };
+  const requireSelection = (call: Call, fields: FieldValues<typeof exposureFields>): TeamGroups => {
+    const found = requireTeam(call, fields.team);
+    for (const name of fields.environments) requireEnvironment(found, 'environments', name);
+    if (fields.id === '' && fields.environments.length === 0)
+      throw fieldError('id', 'is required without environments');
+    return found;
+  };
   return defineRoutes<IdentityFact>({
     kind: 'team-people',
     description: 'the people of teams',
@@ -117,12 +132,30 @@ export function createTeamPeopleRoutes(
         fields: exposureFields,
         handle: (call, fields) =>
           runtime.withoutTracking(async () => {
-            const found = requireTeam(call, fields.team);
-            for (const name of fields.environments) requireEnvironment(found, 'environments', name);
-            if (fields.id === '' && fields.environments.length === 0)
-              throw fieldError('id', 'is required without environments');
+            const found = requireSelection(call, fields);
             return { reply: { data: await listTeamExposures(runtime, call, found, { ...fields, ...lists }) } };
           }),
+      }),
+      route.reviewed({
+        operation: 'write',
+        path: 'teams/:team/people/revoke-certificates',
+        summary: "Revoke the certificates that people have obtained from the team's roles",
+        fields: exposureFields,
+        rejectsUnknownFields: true,
+        allowedWhenDiskFull: true,
+        handle: (call, fields) => {
+          const found = requireSelection(call, fields);
+          return runtime.withoutTracking(async () => {
+            const entityIds = await selectPeople(call, found, fields);
+            return await revokeCertificates({
+              runtime,
+              call,
+              team: found,
+              environments: fields.environments,
+              entityIds,
+            });
+          });
+        },
       }),
     ],
   });
