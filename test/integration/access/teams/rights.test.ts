@@ -287,6 +287,18 @@ test('adopts an earlier team without interrupting its service', async () => {
   expect(await read(service)).toBe(200);
 });
 
+test('brings back no place that a lead has removed in a restore', async () => {
+  const { admin, lead } = await createShop(node, 'restored-places');
+  await setEnvironments(lead, { production: { runs_on: [{ kubernetes: 'old/*' }] } });
+  const { bytes } = await node.client.call('GET', 'sys/storage/raft/snapshot');
+  const runs_on = [{ kubernetes: 'new/*' }];
+  await setEnvironments(lead, { production: { runs_on } });
+  await node.client.write('sys/storage/raft/snapshot', bytes);
+  expect(await lead.read('sys/teams/shop', 'data.environments.production')).toMatchObject({ runs_on });
+  expect(await admin.read('sys/service-owners/shop-production')).toMatchObject({ runs_on });
+  expect(await lead.send('LIST', 'sys/teams')).toMatchObject({ data: { key_info: { shop: { outdated: [] } } } });
+});
+
 test('undoes no removal and no protection in a restore', async () => {
   const shop = await createShop(node, 'restored');
   const leaver = await shop.addPerson('leaver', 'shop-members');

@@ -22,7 +22,7 @@
 // - Joining a team removes no capability, and overrides no `deny` (`policy/team-layer.ts`).
 // - Only the server writes derived objects, in the transaction of the record. It never adopts an existing one. Any
 //   write of the record repairs them (`derived-objects.ts`, `request/teams/protect-derived.ts`).
-// - A restore undoes no removal of a person, and no protection (`restore-teams.ts`).
+// - A restore undoes no removal of a person or place, and no protection (`restore-teams.ts`).
 //
 // # Where the code is
 //

@@ -1,4 +1,4 @@
-// A restore returns a team's record like other data, but it undoes no removal of a person and no protection.
+// A restore returns a team's record like other data, but it undoes no protection, and no removal of a person or place.
 import { randomBytes } from 'node:crypto';
 import { anyLoginMount } from '@lockstep/auth/identity/access-grants/records';
 import { type IdentityFact, identityFacts } from '@lockstep/auth/identity/facts.generated';
@@ -24,10 +24,34 @@ export const restoreTeams: RestoreRule<Pick<StateReader, 'state'>> = async ({ ru
     for (const name of await listAllNames(restore.state(scope.mounts.service), teamPrefix)) {
       const saved = findTeam(restore, scope, name);
       if (saved === undefined) continue;
-      const team = await keepProtection(restore, scope, saved, findTeam(runtime, scope, name));
+      const current = findTeam(runtime, scope, name);
+      const team = await keepProtection(restore, scope, await keepPlaces(restore, scope, saved, current), current);
       await keepRemovals(restore, scope, team, runtime.state(scope.mounts.identity));
     }
 };
+
+/** Gives each environment its current places, because whoever controls a place receives secrets. */
+async function keepPlaces(
+  restore: StagedRestore,
+  { mounts }: RestoredScope,
+  saved: TeamRecord,
+  current: TeamRecord | undefined,
+): Promise<TeamRecord> {
+  const environments = saved.environments.map((one) => {
+    const { placesJson } = current?.environments.find(({ name }) => name === one.name) ?? one;
+    return placesJson === one.placesJson ? one : { ...one, placesJson };
+  });
+  if (environments.every((one) => saved.environments.includes(one))) return saved;
+
+  const team = { ...saved, environments, version: saved.version + 1 };
+  await restore.record(mounts.service, serviceFacts.encode({ type: 'teamWritten', ...team }));
+  for (const { name, ownerRecord } of expandTeam(team)) {
+    if (ownerRecord === undefined) continue;
+    const groupId = findGroupId(restore.state(mounts.identity), name);
+    await restore.record(mounts.service, serviceFacts.encode({ type: 'ownerWritten', ...ownerRecord, groupId }));
+  }
+  return team;
+}
 
 /** Protects the environments that are open only in the snapshot, and returns the corrected record. */
 async function keepProtection(
