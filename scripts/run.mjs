@@ -38,7 +38,9 @@ for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP'])) {
 // Stop the child process if this script's parent exits. When npm is killed, it sends this script no signal.
 const parent = process.ppid;
 setInterval(() => {
-  if (process.ppid !== parent) child.kill('SIGTERM');
+  if (process.ppid === parent) return;
+  if (!child.killed) process.stderr.write('lockstep: stopping, because the process that started it has exited\n');
+  child.kill('SIGTERM');
 }, 500).unref();
 child.on('error', (error) => {
   process.stderr.write(`lockstep: cannot start ${node}: ${error.message}\n`);

@@ -59,6 +59,8 @@ export interface HttpClientOptions extends ClientOptions {
    * learns no others.
    */
   readonly gatewayHeaders?: HttpHeaders | undefined;
+  /** The `User-Agent` header, which the audit log records. By default, none is sent. */
+  readonly userAgent?: string | undefined;
   /** The pool of another open HTTP client with the same addresses and CA. Both clients then move together. */
   readonly endpoints?: EndpointPool;
 }
@@ -83,7 +85,7 @@ export function openHttpClient(options: HttpClientOptions): HttpClient {
     request: RequestParams,
     attemptContext: RequestAttemptParams,
   ): Promise<RequestAttemptResult<Data>> =>
-    transport.send(buildHttpRequest(request, attemptContext), attemptContext, (response, node) =>
+    transport.send(buildHttpRequest(request, attemptContext, options.userAgent), attemptContext, (response, node) =>
       parseResponse<Data>(response, node, request.path),
     );
   const certificates = new CertificateCombiner(options, attempts, (path, items, attempt) =>
@@ -247,10 +249,12 @@ const methods: { readonly [O in Operation]: string } = {
 function buildHttpRequest(
   { operation, path, data, items }: RequestParams,
   attemptContext: RequestAttemptParams,
+  userAgent: string | undefined,
 ): HttpRequest {
   const takesBody = operation === 'write' || operation === 'patch';
   const headers = buildAttemptHeaders(attemptContext);
   headers['X-Vault-Request'] = 'true';
+  if (userAgent !== undefined) headers['User-Agent'] = userAgent;
   if (takesBody) headers['Content-Type'] = operation === 'patch' ? 'application/merge-patch+json' : 'application/json';
   return {
     method: methods[operation],

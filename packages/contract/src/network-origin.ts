@@ -19,6 +19,8 @@ export interface RequestNetworkOrigin {
   readonly basicCredentials?: Secret | undefined;
   /** The `Origin` header, with which a browser names the page that sent the request (RFC 6454, section 7). */
   readonly webOrigin?: string | undefined;
+  /** The `User-Agent` header, which the client chooses freely. */
+  readonly userAgent?: string | undefined;
   readonly transport?: 'http' | 'grpc';
   /** The request's id in the audit log and the response. */
   readonly requestId?: string;

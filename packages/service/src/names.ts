@@ -70,3 +70,6 @@ export const pathPattern: RegExp = new RegExp(
 
 /** Describes {@link pathPattern}. */
 export const pathRule: string = `up to ${pathLengthMax} letters, digits and _.@=:~-/, without a wildcard, a template or a final slash`;
+
+/** The `User-Agent` of `lockstep run`. The record of uses keeps its reads apart from the same person's other reads. */
+export const runUserAgent = 'lockstep-run';

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client, ClientOptions } from '@lockstep/client/client';
 import type { EndpointPool } from '@lockstep/client/endpoints/endpoint-pool';
 import { openHttpClient } from '@lockstep/client/http-client';
+import { runUserAgent } from '@lockstep/service/names';
 import { RequestError } from '@lockstep/client/request-error';
 import { type BackgroundError, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { hasTerminal, isInForeground } from '@lockstep/platform/process-table';
@@ -141,7 +142,7 @@ class Run {
       onError: (error) => this.#warn(error),
       onChange: () => this.#restartIfChanged(),
     });
-    const client = openHttpClient(options.connection);
+    const client = openHttpClient({ ...options.connection, userAgent: runUserAgent });
     const connection = { ...options.connection, endpoints: client.endpoints };
     this.#endpoints = client.endpoints;
     client.endpoints.probeFirst();

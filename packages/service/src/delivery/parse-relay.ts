@@ -58,7 +58,10 @@ export function requireRelayFields({ sources, format }: FileSpec, file: Setting)
   const fields = format.kind === 'template' ? listTemplateFields(format) : [[format.field]];
   const used = sources.flatMap(({ kind }, index) => (kind === 'relay' ? (fields[index] ?? []) : []));
   if (used.includes('database'))
-    file.fail("cannot use a relay's database, because the file is written before the relay connects; write the name");
+    file.fail(
+      "cannot use a relay's database, because the file is written before the relay connects; " +
+        "write the name, or take it from a field of the environment's secret",
+    );
   if (used.some((field) => !known.includes(field))) file.fail(`can use only ${known.join(', ')} of a relay`);
 }
 

@@ -10,6 +10,7 @@ export interface SelectionFlags {
   readonly service?: string;
   readonly env?: readonly string[];
   readonly file?: readonly string[];
+  readonly relay?: readonly string[];
 }
 
 export interface Selection<Flags> {
@@ -28,7 +29,7 @@ export async function selectService<Flags extends SelectionFlags>(
   flags: Flags,
   home: string,
 ): Promise<Selection<Flags>> {
-  const { service, env = [], file = [] } = flags;
+  const { service, env = [], file = [], relay = [] } = flags;
   const [environment, ...others] = new Set(env.filter(isEnvironmentName));
   const [named, ...otherFiles] = new Set(file.filter(isDefinitionFile));
   if (others.length > 0) throw createLocalError('--env can name only one environment');
@@ -36,8 +37,8 @@ export async function selectService<Flags extends SelectionFlags>(
   const find = (name: string): string | undefined => findProjectFile(name, process.cwd(), home);
   const isRequested = (environment ?? named) !== undefined;
   const unchanged = { flags, fileService: undefined };
-  if (!isRequested && (service !== undefined || env.length + file.length > 0 || find(mappingFileName) !== undefined))
-    return unchanged;
+  const hasMappings = env.length + file.length + relay.length > 0;
+  if (!isRequested && (service !== undefined || hasMappings || find(mappingFileName) !== undefined)) return unchanged;
   const path = named ?? find(definitionFileName);
   // The YAML library is slow to load.
   const fileService =

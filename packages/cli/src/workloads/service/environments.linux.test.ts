@@ -193,6 +193,24 @@ describe('run', async () => {
     }
   });
 
+  test('counts as an outdated reader, even if the same person has written and read the new version', async () => {
+    const { run } = createRepository({ 'lockstep.yaml': declare('turn', 'env_from: [secret/shop/$ENV/turn]') });
+    const path = 'secret/shop/dev/turn';
+    await run(lead, `lockstep kv put ${path} KEY=one && lockstep apply --env dev && lockstep run -- true`);
+    for (const step of [`kv patch ${path} KEY=two`, `kv get ${path}`]) {
+      const { code, out } = await run(lead, `lockstep ${step} >&2; lockstep access outdated ${path}`);
+      expect([code, out.match(/\bann\b/g)?.length]).toEqual([2, 1]);
+    }
+    expect((await run(lead, `lockstep run -- true; lockstep access outdated ${path}`)).code).toBe(0);
+  });
+
+  test('selects no service for a relay alone', async () => {
+    const { run } = createRepository({ 'lockstep.yaml': applied });
+    const { err } = await run(lead, 'lockstep run --relay DB=database/creds/shop-production -- true');
+    expect(err).toContain('database/creds/shop-production');
+    expect(err).not.toContain('lockstep.yaml');
+  });
+
   test('prefers .lockstep-env, unless an option asks for the service', async () => {
     const { run } = createRepository({ 'lockstep.yaml': applied, '.lockstep-env': 'secret/shop/dev/other\n' });
     const script = ['', '--env dev', '-f lockstep.yaml'].map((options) => `lockstep run ${options} ${print}`);

@@ -168,7 +168,7 @@ export interface StoredUse {
   /** The path that the ACL checked, in the same form. Empty if it is `path`, apart from the final slash of a list. */
   readonly spelling: string;
   readonly capability: string;
-  /** An event's type, the accessor or hashed subject of a login's credential, or a request's `forwarded` or `kv-v1`. */
+  /** An event's type, the accessor or hashed subject of a login's credential, or `forwarded`, `kv-v1` or `run`. */
   readonly detail: string;
   readonly usedSudo: boolean;
   readonly isMissing: boolean;

@@ -133,6 +133,10 @@ export class NetworkOrigin implements RequestNetworkOrigin {
     return /^\w{3}, \d\d \w{3} \d{4} [\d:]{8} (?:GMT|UTC)$/.test(date) ? Date.parse(date) || undefined : undefined;
   }
 
+  get userAgent(): string | undefined {
+    return this.#request.headerValues?.('user-agent')[0];
+  }
+
   get webOrigin(): string | undefined {
     return this.#request.headerValues?.('origin')?.[0];
   }

@@ -23,7 +23,8 @@ export interface ObservedUse {
   readonly nowMs: number;
   readonly address: string;
   /**
-   * The type of an event, the accessor of a login's credential, or `forwarded` if a source Vault served the request.
+   * The type of an event, the accessor of a login's credential, `forwarded` if a source Vault served the request, or
+   * `run` if `lockstep run` read a versioned secret.
    */
   readonly detail?: string | undefined;
   readonly usedSudo?: boolean;

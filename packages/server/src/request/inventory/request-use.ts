@@ -3,6 +3,7 @@ import type { EncodedDecision } from '@lockstep/contract/engine';
 import type { SecretRevision } from '@lockstep/contract/secret-revision';
 import { LockstepError } from '@lockstep/contract/errors';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { runUserAgent } from '@lockstep/service/names';
 import type { AdmittedRequest } from '../admitted-request.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
 import { getRoutingState } from '../scope.ts';
@@ -14,13 +15,23 @@ import { findEngine } from '../../apply/mount-engines.ts';
 /** The parts of an admitted request that its use consists of. */
 export type UsedRequest = Pick<
   AdmittedRequest,
-  'token' | 'caller' | 'scope' | 'route' | 'target' | 'capability' | 'call' | 'fields' | 'mountsUnchanged' | 'implied'
+  | 'token'
+  | 'caller'
+  | 'scope'
+  | 'route'
+  | 'target'
+  | 'capability'
+  | 'call'
+  | 'fields'
+  | 'mountsUnchanged'
+  | 'implied'
+  | 'engine'
 >;
 
 /** Records the use of an engine's route, unless the request needs no capability and leaves nothing to review. */
 export function recordRequestUse(
   { uses }: UseObserver,
-  { token, caller, scope, route, target, capability, call, fields, mountsUnchanged, implied }: UsedRequest,
+  { token, caller, scope, route, target, capability, call, fields, mountsUnchanged, implied, engine }: UsedRequest,
   { revision, isMissing = false }: { readonly revision?: SecretRevision | undefined; readonly isMissing?: boolean },
 ): void {
   if (route.isPublic || token === undefined) return;
@@ -39,8 +50,10 @@ export function recordRequestUse(
     typeof exposes === 'object' && exposes.findTtlSeconds !== undefined
       ? call.state.version(exposes.prefix + String(fields[exposes.field]))
       : undefined;
+  const isRun = revision !== undefined && call.from?.userAgent === runUserAgent && engine.kind === 'kv';
+  const detail = isRun ? 'run' : undefined;
   uses.record(
-    { token, scope, target, capability, nowMs: call.now, address, usedSudo, isMissing, revision, roleVersion },
+    { token, scope, target, capability, nowMs: call.now, address, usedSudo, isMissing, revision, roleVersion, detail },
     mountsUnchanged.kind === 'unchanged' ? mountsUnchanged.version : undefined,
   );
 }

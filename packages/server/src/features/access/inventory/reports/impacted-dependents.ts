@@ -181,6 +181,7 @@ const declaredUse = {
   isMissing: false,
   isMerged: false,
   isForwarded: false,
+  isRun: false,
   eventType: '',
   credentialAccessor: '',
   subject: '',

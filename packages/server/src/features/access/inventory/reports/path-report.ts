@@ -53,9 +53,12 @@ export async function reportPath(
   const did = new UseCollector(context);
   const outdated = new UseCollector(context);
   const readers = new Map<string, Use>();
+  // A program keeps the version that `lockstep run` gave it, whatever the same person reads or writes later.
+  const runs = new Map<string, Use>();
   const writers = new Set<string>();
   // The author of a patch knows the whole secret only if it has read the previous version.
   const isAuthor = (use: Use): boolean =>
+    !use.isRun &&
     writers.size === 1 &&
     writers.has(identifyReader(use)) &&
     (secret?.author?.operation !== 'patch' || use.revision?.version === secret.version - 1);
@@ -67,10 +70,13 @@ export async function reportPath(
     if (secret !== undefined && mayHaveWritten(use, secret)) writers.add(identifyReader(use));
     // The readers of a copy do not need this secret's next version.
     if (secret === undefined || use.capability !== 'read' || use.carriedFrom?.isMoved === false) continue;
-    const known = readers.get(identifyReader(use));
-    if (known === undefined || isCurrent(use.revision) || (!isCurrent(known.revision) && known.lastMs < use.lastMs))
-      readers.set(identifyReader(use), use);
+    for (const latest of use.isRun ? [readers, runs] : [readers]) {
+      const known = latest.get(identifyReader(use));
+      if (known === undefined || isCurrent(use.revision) || (!isCurrent(known.revision) && known.lastMs < use.lastMs))
+        latest.set(identifyReader(use), use);
+    }
   }
+  for (const [reader, use] of runs) if (!isCurrent(use.revision)) readers.set(reader, use);
   let hasHiddenReaders = false;
   for (const use of readers.values()) {
     await context.pace();

@@ -54,6 +54,8 @@ export interface Use {
   readonly isMerged: boolean;
   /** True if a source Vault served the request. */
   readonly isForwarded: boolean;
+  /** True if `lockstep run` read the secret for a program. */
+  readonly isRun: boolean;
   /** The type of a delivered event, or empty. */
   readonly eventType: string;
   /** The accessor of a login's secret ID, or empty. */
@@ -288,6 +290,7 @@ export function resolveUse(runtime: Runtime, { caller, use: stored }: CallerUse)
     isMissing,
     isMerged,
     isForwarded: detail === 'forwarded',
+    isRun: detail === 'run' && revision !== undefined,
     eventType: capability === 'subscribe' ? detail : '',
     credentialAccessor: capability === 'login' && !detail.startsWith(subjectPrefix) ? detail : '',
     subject: getSubject(stored),
