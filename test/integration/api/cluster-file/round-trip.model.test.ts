@@ -249,6 +249,8 @@ class Tenant {
     await this.send('POST', 'auth/aws/role/web', { bound_iam_principal_arn: 'arn:aws:iam::111122223333:role/*' });
     const enrollment = { auth_mount: 'aws', role: 'web', remove_after: '30m' };
     expect(await this.send('POST', 'sys/enrollment-rules/web', enrollment)).toBeDefined();
+    const production = { runs_on: [{ kubernetes: 'shop/*' }], policies: ['owners'], token_max_ttl: '1h' };
+    this.paths.add(await this.write('sys/teams/shop', { environments: { dev: { open: true }, production } }));
     for (const path of ['sys/enrollment-rules/web', 'sys/service-owners/owners', 'sys/access-rules/owners', service])
       this.paths.add(path);
   }
@@ -370,7 +372,7 @@ function listDifferences(expected: unknown, actual: unknown, path = ''): readonl
 }
 
 /** The kinds under `objects` that `fillPoliciesAndServices` writes, because each depends on other resources. */
-const serviceKinds = ['sys/access-rules/', 'sys/enrollment-rules/', 'sys/service-owners/'];
+const serviceKinds = ['sys/access-rules/', 'sys/enrollment-rules/', 'sys/service-owners/', 'sys/teams/'];
 /** These paths can be read and written, but return credentials and store nothing. */
 const credentialPaths = ['aws/creds/', 'aws/sts/', 'totp/code/'];
 
