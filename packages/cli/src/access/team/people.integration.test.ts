@@ -73,7 +73,8 @@ Review   host test-1, which mia invited
 });
 
 test('a lead without sudo finds no outdated reader, and revokes the certificates of a departure', async () => {
-  const [lee, tom] = [createShell(), createShell()];
+  const lee = createShell();
+  const tom = createShell();
   await lee(`login ${(await ann('team add shop lee --lead')).out.trim()} password=chosen-by-lee`);
   await tom(`login ${(await lee('team add shop tom')).out.trim()} password=chosen-by-tom`);
   await lee('kv put secret/shop/dev/mail password=first-mail-password');
