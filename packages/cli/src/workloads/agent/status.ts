@@ -85,13 +85,14 @@ function toJson({ items, workloads }: AgentStatus): JsonObject {
 }
 
 function formatStatus({ items, workloads }: AgentStatus): string {
-  // A service's SPIFFE ID follows from its name.
   const hasOnlyServices = workloads.every(({ service }) => service !== undefined);
   const subject = hasOnlyServices ? 'Service' : 'Workload';
+  // A service that receives no SVID uses its SPIFFE ID only to log in.
+  const showsIds = !hasOnlyServices || workloads.some(({ files }) => files.some(({ name }) => name === 'svid.pem'));
   const summary = workloads.map(({ name, isReady, health, spiffeId = '-' }) => [
     name,
     formatServiceState({ ready: isReady, healthy: health === 'healthy' }),
-    ...(hasOnlyServices ? [] : [spiffeId]),
+    ...(showsIds ? [spiffeId] : []),
   ]);
   const files = workloads.flatMap((owner) =>
     owner.files.map(({ name, state, version = '-', expiresMs }) => [
@@ -111,7 +112,7 @@ function formatStatus({ items, workloads }: AgentStatus): string {
       .map(({ name, expiresMs, error = '-' }) => [owner.name, name, formatTime(expiresMs) ?? '-', error]),
   );
   return [
-    formatFittedTable([subject, 'State', ...(hasOnlyServices ? [] : ['SPIFFE ID'])], summary),
+    formatFittedTable([subject, 'State', ...(showsIds ? ['SPIFFE ID'] : [])], summary),
     formatFittedTable([subject, 'File', 'State', 'Expires', 'Version'], files),
     formatFittedTable([subject, 'Item', 'Expires', 'Last error'], details),
     ...workloads.flatMap(describeService),
