@@ -27,8 +27,9 @@ test.each([
   expect(() => render({ files: { conf: { template: '$LOCKSTEP_FILES' } } }, 'conf', [], folder)).toThrow(message);
 });
 
-test('a service without files has the same env and relays as with an earlier agent, so an upgrade reloads nothing', () => {
-  const delivery = { env: { URL: { relay } }, credentials_generation: 2 };
+test('a service has the same env and relays as with an earlier agent, so an upgrade reloads nothing', () => {
+  const files = { conf: { from: 'secret/a', field: 'key' } };
+  const delivery = { env: { URL: { relay } }, files, credentials_generation: 2 };
   expect(render(delivery, 'env', [], '/run/a')).toBe('');
   expect(render(delivery, 'relays', [], '/run/a')).toBe(
     `{"env":{"URL":{"relay":"${relay}"}},"credentials_generation":"2"}\n`,

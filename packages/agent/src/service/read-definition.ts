@@ -90,7 +90,9 @@ export function parseDelivery(definition: Definition, newest: Definition = defin
       .map((item) => item.asChoice(kinds)) ?? [];
   const credentialsGeneration = delivery.get('credentials_generation').optional?.asText(/^\d+$/, 'a whole number');
   const variables = parseServiceVariables(delivery).map((mapping) => insertFolderInMapping(mapping, folder));
-  const folderVariable = folder === undefined || declared.length === 0 ? [] : [buildFolderMapping(folder)];
+  // Another line in `env` would reload each service with files when its agent is upgraded.
+  const setsFolder = folder !== undefined && delivery.get('uses_files_variable').optional !== undefined;
+  const folderVariable = setsFolder ? [buildFolderMapping(folder)] : [];
   const files = [
     ...listVariableFiles([...omitRelayRequirements(variables), ...folderVariable]),
     ...listRelaysFile(variables, declared, credentialsGeneration),

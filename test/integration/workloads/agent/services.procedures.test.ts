@@ -91,7 +91,7 @@ it("delivers a service's variables, files, identity and peers with the service's
   const { DB_USERNAME: username, DB_PASSWORD: password } = readVariables(machine, 'orders/db.env');
   await cluster.query({ username, password });
   const all = { API_KEY: 'hunter2', API_URL: 'a b', DB_USERNAME: username, DB_PASSWORD: password, PGUSER: username };
-  expect(readVariables(machine, 'orders/env')).toEqual({ ...all, LOCKSTEP_FILES: join(machine.folder, 'run/orders') });
+  expect(readVariables(machine, 'orders/env')).toEqual(all);
   expect(machine.read('run/orders/peers')).toBe('spiffe://example.org/service/billing\n');
   expect(new X509Certificate(machine.read('run/orders/svid.pem')).subjectAltName).toBe(
     'URI:spiffe://example.org/service/orders',

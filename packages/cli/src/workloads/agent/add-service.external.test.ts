@@ -72,6 +72,6 @@ test("the unit creates the user's home, apart from the directories of other prog
 
 test("the unit has the service's directory in place of $LOCKSTEP_FILES", async () => {
   const { out } = await printUnit(['chat', '--env', 'A=${LOCKSTEP_FILES}/a', '--', 'chat', '-c', '$LOCKSTEP_FILES/b']);
-  expect(out).toContain('\nEnvironment=A=/run/lockstep/chat/a\n');
+  expect(out).toContain('\nEnvironment=LOCKSTEP_FILES=/run/lockstep/chat A=/run/lockstep/chat/a\n');
   expect(out).toContain(' chat chat -c /run/lockstep/chat/b\n');
 });

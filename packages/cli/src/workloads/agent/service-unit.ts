@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { insertFolder } from '@lockstep/service/delivery/files-variable';
+import { filesVariable, insertFolder } from '@lockstep/service/delivery/files-variable';
 import { relaysFileName } from '@lockstep/service/delivery/parse-relay';
 import { createLocalError } from '../../program/failure.ts';
 
@@ -51,7 +51,7 @@ export function formatServiceUnit({ name, directory, command, variables, metrics
   if (metricsAddress !== undefined && !/^([\w.-]+|\[[\da-fA-F:.]+\]):\d+$/.test(metricsAddress))
     throw createLocalError('--metrics-address must be a host and a port, such as 127.0.0.1:9187');
   const expand = (text: string): string => insertFolder(text, join(directory, name));
-  const environment = variables.length === 0 ? '' : `Environment=${variables.map(expand).map(quoteWord).join(' ')}\n`;
+  const environment = [`${filesVariable}=$${filesVariable}`, ...variables].map(expand).map(quoteWord).join(' ');
   const metricsOption = metricsAddress === undefined ? '' : ` --metrics-address "${metricsAddress}"`;
   const run = `${lockstepProgram} run --service ${name} --only-relays${metricsOption}`;
   const script = `test -e "${join(directory, name, relaysFileName)}" && exec ${run} -- "$$@"; exec "$$@"`;
@@ -66,7 +66,8 @@ Type=exec
 User=${name}
 StateDirectory=${getStateDirectory(name)}
 StateDirectoryMode=0700
-${environment}EnvironmentFile=${join(directory, name, 'env')}
+Environment=${environment}
+EnvironmentFile=${join(directory, name, 'env')}
 ExecStart=/bin/sh -c '${script}' ${name} ${formatUnitCommand(command.map(expand))}
 SyslogIdentifier=${name}
 # lockstep run passes SIGTERM on to the program, which would otherwise get it twice.
