@@ -58,14 +58,14 @@ function followLogin(
   const login = issued.find(isLogin);
   if (login === undefined || login === token) return policies;
   if (hasDisabledEntity(view, login.tenant)) return [];
-  // A token role is then the source of the policies.
-  if (issued.length > 1) return policies;
+  // A token role is then the source of the policies. The token's own role is one only while it lists them.
+  if (issued.some((one) => one !== login && (one !== token || listAllowed(view, one) !== undefined))) return policies;
   const held = login.tenant === token.tenant ? login.policies : [];
   const inherited = policies.filter((name) => name === 'default' || held.includes(name));
   if (inherited.length === policies.length) return policies;
   const grant = { policies: login.policies.filter((name) => !hasLost(view, login, name)), restrictions: [] };
   const hasSudo = [token.tenant, ...token.tenant.ancestors].some((tenant) =>
-    ['auth/token/create', 'auth/token/create-orphan'].some((path) =>
+    ['auth/token/create', 'auth/token/create-orphan', token.path].some((path) =>
       listCapabilities(login, grant, { tenant, path }).includes('sudo'),
     ),
   );
