@@ -34,6 +34,7 @@ test('systemd accepts the unit, and reads each argument and variable as it was g
   expect(verify('info')).toMatchObject({ status: 0, stderr: '' });
   // The dump quotes words for a shell. systemd replaces $$ only when it starts the program.
   expect(verify('debug').stdout.match(/(?<=\t)(Environment|User|Command Line): .*/g)).toEqual([
+    'Environment: LOCKSTEP_FILES=/run/lockstep/orders',
     'Environment: A=%n "$b" \\',
     'User: orders',
     String.raw`Command Line: /bin/sh -c "test -e \"/run/lockstep/orders/relays\" && ` +
