@@ -33,7 +33,7 @@ server | dev | up)
   export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
   export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-4}"
   set -- --initial-old-space-size=128 --max-semi-space-size=64 --external-memory-accounted-in-global-limit \
-    --report-exclude-env "$@"
+    --no-turbo-fast-api-calls --report-exclude-env "$@"
   ;;
 esac
 launch "$node" "$@"

@@ -5,6 +5,10 @@
  * With a semi-space of 64 MiB, most requests end before a collection has to copy their objects. V8 grows the
  * semi-space only under load.
  *
+ * V8 aborts the process if a function is deoptimized during a fast API call that returns a value ("Lazy deopt after a
+ * fast API call with return value is unsupported"). That has happened in `timingSafeEqual`, which every decryption
+ * calls. A node therefore makes only ordinary calls.
+ *
  * A diagnostic report would include the environment, which may contain cloud credentials. `process.report.excludeEnv`
  * does not apply to worker threads, but the option does. scripts/package/lockstep.sh passes the same arguments.
  */
@@ -12,6 +16,7 @@ export const nodeJsArguments: readonly string[] = [
   '--initial-old-space-size=128',
   '--max-semi-space-size=64',
   '--external-memory-accounted-in-global-limit',
+  '--no-turbo-fast-api-calls',
   '--report-exclude-env',
 ];
 

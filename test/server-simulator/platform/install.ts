@@ -2,6 +2,7 @@ import './patches.ts';
 import { createHook } from 'node:async_hooks';
 import { syncBuiltinESMExports } from 'node:module';
 import { Socket } from 'node:net';
+import { setFlagsFromString } from 'node:v8';
 import { installCrypto } from './entropy.ts';
 import { installFiles } from './files.ts';
 import { installMemoryLevel } from './memory-level.ts';
@@ -10,6 +11,8 @@ import { currentProcess, installVirtualTime, loop } from './virtual-time.ts';
 
 /** Makes this thread deterministic. Call it before the server's modules load. */
 export function installPlatform(): void {
+  // A node has this option too. See runtime-options.ts in packages/dev-cluster.
+  setFlagsFromString('--no-turbo-fast-api-calls');
   installVirtualTime();
   installCrypto();
   installFiles();
