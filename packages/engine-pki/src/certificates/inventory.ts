@@ -8,6 +8,8 @@ import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { ReadableState } from '@lockstep/contract/state';
 import { parseIpAddress, formatIpAddress } from '@lockstep/x509/general-names';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
+import { serialNumberTextLengthMax } from '@lockstep/x509/limits';
+import { normalizeSerial } from '@lockstep/x509/serials';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import {
   certificateStorageKey,
@@ -28,6 +30,7 @@ export type CertificateSearchParams = FieldValues<typeof certificateSearchFields
 const text = (max: number, description: string): FieldSpec<string> => textField({ default: '', max, description });
 export const certificateSearchFields = {
   name: text(uriLengthMax, 'filter by name; a leading dot matches the domain and its subdomains'),
+  search: text(uriLengthMax, 'match a complete serial number, or else any part of a name, ignoring case'),
   issuer: text(resourceNameLengthMax, 'filter by issuer: a name, an ID, or "default"'),
   role: text(resourceNameLengthMax, 'filter by role; - matches certificates issued without a role'),
   expires_before: text(
@@ -73,17 +76,37 @@ export async function* searchCertificates(
   const { state } = call;
   const query = parseQuery(call, values);
   if (values.misdated && call.cluster.time().rewinds.length === 0) return;
+  const needle = values.search.trim().toLowerCase();
+  const bySerial = findBySerial(state, needle);
+  const isWanted = (serial: string, certificate: Certificate): boolean =>
+    matchesQuery(certificate, query) && (!values.misdated || wasMisdated(call, serial, certificate));
+  if (bySerial !== undefined) {
+    if (after === '' && isWanted(bySerial.serial, bySerial)) yield { serial: bySerial.serial, certificate: bySerial };
+    return;
+  }
   const last = after === '' ? undefined : findCertificate(state, after);
   if (after !== '' && last === undefined && !isUnfiltered(query))
     throw fieldError('after', 'must be the serial of a certificate that is still stored');
-  for await (const serial of scanSerials(state, query, last === undefined ? undefined : { serial: after, ...last })) {
+  const serials = isUnfiltered(query)
+    ? scanBySerial(state, after)
+    : scanIndex(state, query, last && { serial: after, ...last });
+  for await (const serial of serials) {
     const certificate = findCertificate(state, serial);
     const isMatch =
       certificate !== undefined &&
-      matchesQuery(certificate, query) &&
-      (!values.misdated || wasMisdated(call, serial, certificate));
+      (needle === '' || certificate.names.some((name) => name.toLowerCase().includes(needle))) &&
+      isWanted(serial, certificate);
     yield { serial, certificate: isMatch ? certificate : undefined };
   }
+}
+
+/** Accepts the spellings of the API, of OpenSSL and of browsers, which may omit a leading zero. */
+function findBySerial(state: ReadableState, text: string): Cursor | undefined {
+  const digits = normalizeSerial(text.replaceAll(' ', '').replace(/^(?:0x|serial=)/, ''));
+  if (digits.length > serialNumberTextLengthMax || !/^[\da-f]+$/.test(digits)) return undefined;
+  const serial = digits.length % 2 === 0 ? digits : `0${digits}`;
+  const certificate = findCertificate(state, serial);
+  return certificate && { serial, ...certificate };
 }
 
 /** Reports whether a certificate was stored before a rewind, and begins in the period that the rewind removed. */
@@ -134,8 +157,7 @@ const isUnfiltered = ({ name, issuerId, role, before, after }: SearchQuery): boo
 
 type Cursor = Certificate & { readonly serial: string };
 
-function scanSerials(state: ReadableState, query: SearchQuery, last: Cursor | undefined): AsyncGenerator<string> {
-  if (isUnfiltered(query)) return scanBySerial(state, last?.serial ?? '');
+function scanIndex(state: ReadableState, query: SearchQuery, last: Cursor | undefined): AsyncGenerator<string> {
   return query.name === '' ? scanByIssuerAndRole(state, query, last) : scanByName(state, query, last);
 }
 
