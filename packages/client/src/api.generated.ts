@@ -1718,6 +1718,8 @@ export interface Author {
   readonly entity_id: string;
   /** "create", "update" or "patch". */
   readonly operation: string;
+  /** The person, service, host or role that held the token. If it is empty, show `actor`. */
+  readonly name: string;
 }
 
 export interface KvListRequest {

@@ -322,7 +322,7 @@ export const messageSchemas: { readonly [name: string]: MessageSchema } = {
   KvGetRequest: { mount: [1, 'string'], path: [2, 'string'], version: [3, 'uint64', 'optional'] },
   KvGetResponse: { data_json: [1, 'bytes'], metadata: [2, 'VersionMetadata'] },
   VersionMetadata: { created_time: [1, 'string'], deletion_time: [2, 'string'], destroyed: [3, 'bool'], version: [4, 'uint64'], custom_metadata: [5, 'string', 'map'], created_by: [6, 'Author'] },
-  Author: { actor: [1, 'string'], entity_id: [2, 'string'], operation: [3, 'string'] },
+  Author: { actor: [1, 'string'], entity_id: [2, 'string'], operation: [3, 'string'], name: [4, 'string'] },
   KvListRequest: { mount: [1, 'string'], path: [2, 'string'] },
   KvListResponse: { keys: [1, 'string', 'repeated'] },
   KvScanRequest: { mount: [1, 'string'], path: [2, 'string'], after: [3, 'string'], limit: [4, 'uint32'] },

@@ -10,6 +10,8 @@ export interface Caller {
   /** False for a batch token, which has no stored record to attach data to. */
   readonly hasRecord: boolean;
   readonly displayName: string;
+  /** The person, service, host or role that holds the token. Empty for a caller from another namespace. */
+  readonly holderName?: string;
   readonly policies: readonly string[];
   readonly isRoot: boolean;
   /**
@@ -42,6 +44,11 @@ export interface Caller {
   readonly hasAccessUnder: (prefix: string) => boolean;
   /** Returns the caller's capabilities on a path of the request's namespace. Used to decide what a message may name. */
   readonly listCapabilities?: ((path: string) => readonly string[]) | undefined;
+  /**
+   * Reports whether the caller could read or list another path of the request's mount, without parameters. Unlike
+   * `listCapabilities`, it applies constraints. The path starts with the mount's, and must have only one spelling.
+   */
+  readonly mayAlso?: ((capability: 'read' | 'list', path: string) => boolean) | undefined;
   /** True if only the policies of teams let the caller read the request's path. A route may then return less. */
   readonly readsOnlyThroughTeam?: boolean;
 }

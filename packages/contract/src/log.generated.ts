@@ -138,17 +138,21 @@ export interface TransactionAuthor {
   /** The token's display name. */
   readonly actor: string;
   readonly entityId: string;
+  /** The person, service, host or role that held the token. Empty if `actor` says the same. Since fact version 15. */
+  readonly name: string;
 }
 export const transactionAuthorCodec: wire.MessageCodec<TransactionAuthor> = /* @__PURE__ */ wire.createMessageCodec(
   (reader) => {
     const value: wire.Draft<TransactionAuthor> = {
       actor: '',
       entityId: '',
+      name: '',
     };
     while (!reader.isAtEnd)
       switch (reader.nextField()) {
         case 1: value.actor = reader.readText(); break;
         case 2: value.entityId = reader.readText(); break;
+        case 3: value.name = reader.readText(); break;
         default: reader.skipField();
       }
     return value;
@@ -156,6 +160,7 @@ export const transactionAuthorCodec: wire.MessageCodec<TransactionAuthor> = /* @
   (writer, value) => {
     writer.writeText(1, value.actor);
     writer.writeText(2, value.entityId);
+    writer.writeText(3, value.name);
   },
 );
 

@@ -10,7 +10,7 @@ export const rollbackFactVersion = 15;
 
 export function describeAuthor({ caller, factVersion }: Call, operation: WriteOperation): Author | undefined {
   const isKnown = operation !== 'rollback' || factVersion >= rollbackFactVersion;
-  return caller && { ...nameAuthor(caller), operation: isKnown ? operation : 'update' };
+  return caller && { ...nameAuthor(caller, factVersion), operation: isKnown ? operation : 'update' };
 }
 
 export function isRollbackVersion({ author }: SecretVersion): boolean {

@@ -8,9 +8,17 @@ const anyVersion = fc.record({
   createdMs: fc.maxSafeNat(),
   deletionMs: fc.nat(1),
   isDestroyed: fc.boolean(),
-  author: fc.option(fc.record({ actor: fc.string({ size: 'large' }), entityId: fc.string(), operation: fc.string() }), {
-    nil: undefined,
-  }),
+  author: fc.option(
+    fc.record({
+      actor: fc.string({ size: 'large' }),
+      entityId: fc.string(),
+      operation: fc.string(),
+      name: fc.string(),
+    }),
+    {
+      nil: undefined,
+    },
+  ),
   origin: fc.option(fc.record({ version: fc.nat(), createdMs: fc.nat() }), { nil: undefined }),
   hasReferences: fc.boolean(),
 });

@@ -30,6 +30,7 @@ import { type KvFact, kvFacts } from './facts.generated.ts';
 import { importFields, importVersions } from './import-versions.ts';
 import { secretDepthMax } from './limits.ts';
 import { listWithMetadata, listSecretsFields, listSecrets, listSecretsRecursively } from './list-secrets.ts';
+import { searchField, searchSecrets } from './search-secrets.ts';
 import { readSecret, readSubkeys, revalidateSecret } from './read-secret.ts';
 import { metadataKey } from './keys.ts';
 import { buildRecursiveListReply } from './replies.ts';
@@ -205,9 +206,12 @@ const metadataRoutes: readonly Route<KvFact>[] = [
   route.harmless({
     operation: 'list',
     path: 'metadata/:path*',
-    summary: 'List secrets and folders',
-    fields: listSecretsFields,
-    handle: async (call, fields) => ({ reply: { data: { keys: await listSecrets(call, fields) } } }),
+    summary: 'List secrets and folders, or search below a folder',
+    fields: { ...listSecretsFields, search: searchField },
+    handle: async (call, fields) => ({
+      reply:
+        fields.search === '' ? { data: { keys: await listSecrets(call, fields) } } : await searchSecrets(call, fields),
+    }),
   }),
   route.harmless({
     operation: 'list',

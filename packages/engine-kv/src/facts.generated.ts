@@ -11,6 +11,8 @@ export interface Author {
    * reported as `create`.
    */
   readonly operation: string;
+  /** The person, service, host or role that held the token. Empty if `actor` says the same. Since fact version 15. */
+  readonly name: string;
 }
 export const authorCodec: wire.MessageCodec<Author> = /* @__PURE__ */ wire.createMessageCodec(
   (reader) => {
@@ -18,12 +20,14 @@ export const authorCodec: wire.MessageCodec<Author> = /* @__PURE__ */ wire.creat
       actor: '',
       entityId: '',
       operation: '',
+      name: '',
     };
     while (!reader.isAtEnd)
       switch (reader.nextField()) {
         case 1: value.actor = reader.readText(); break;
         case 2: value.entityId = reader.readText(); break;
         case 3: value.operation = reader.readText(); break;
+        case 4: value.name = reader.readText(); break;
         default: reader.skipField();
       }
     return value;
@@ -32,6 +36,7 @@ export const authorCodec: wire.MessageCodec<Author> = /* @__PURE__ */ wire.creat
     writer.writeText(1, value.actor);
     writer.writeText(2, value.entityId);
     writer.writeText(3, value.operation);
+    writer.writeText(4, value.name);
   },
 );
 

@@ -97,7 +97,8 @@ function parseAuthor(name: string, given: unknown): Author | undefined {
     // Vault does not limit display names, and a long one must not fail a migration.
     return value.slice(0, authorFieldLengthMax).toWellFormed();
   };
-  return { actor: parse('actor'), entityId: parse('entity_id'), operation: parse('operation') };
+  // Only this cluster vouches for a name, so an import has none.
+  return { actor: parse('actor'), entityId: parse('entity_id'), operation: parse('operation'), name: '' };
 }
 
 function parseTimestamp(name: string, given: unknown): number {

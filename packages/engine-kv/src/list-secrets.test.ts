@@ -31,7 +31,7 @@ async function listWithStubState(
 ): Promise<Decision<Uint8Array>['reply']> {
   const row = kv.routes.find((each) => each.operation === 'list' && each.path === 'metadata/:path*');
   if (row === undefined) throw new Error('list route not found');
-  return (await row.handle({ state: { keys } } as never, { path: '', after: '', limit } as never)).reply;
+  return (await row.handle({ state: { keys } } as never, { path: '', after: '', search: '', limit } as never)).reply;
 }
 
 it('rejects an unpaginated list only above the key limit', async () => {

@@ -25,7 +25,7 @@ export const listSecretsFields = {
   limit: createPageLimitField(listKeysMax),
 };
 
-interface ListRequest {
+export interface ListRequest {
   readonly path: string;
   readonly after: string;
   readonly limit: number;
@@ -138,6 +138,6 @@ function getChildName(rest: string): string {
  * Returns the first storage key that can follow `name`. For a folder, this skips its contents, because "0" follows "/"
  * in ASCII.
  */
-function getKeyAfter(prefix: string, name: string): string {
+export function getKeyAfter(prefix: string, name: string): string {
   return name.endsWith('/') ? `${prefix}${name.slice(0, -1)}0` : `${prefix}${name}\0`;
 }

@@ -31,9 +31,16 @@ export function formatSecretMetadata(metadata: SecretMetadata, settings: SecretS
 function formatAuthor(written: SecretVersion): JsonObject {
   const author = getReportedAuthor(written);
   if (author === undefined) return {};
-  const { actor, entityId } = author;
+  const { actor, entityId, name } = author;
   const operation = written.version === 1 ? 'create' : author.operation;
-  return { created_by: { actor, operation, ...(entityId === '' ? {} : { entity_id: entityId }) } };
+  return {
+    created_by: {
+      actor,
+      operation,
+      ...(entityId === '' ? {} : { entity_id: entityId }),
+      ...(name === '' ? {} : { name }),
+    },
+  };
 }
 
 /** Vault has none of these fields, so they are omitted unless they are set. */

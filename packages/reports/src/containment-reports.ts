@@ -37,6 +37,8 @@ export type ContainedPrincipal = {
   /** The entity, or empty. For a token, secret ID or certificate, it is the holder, which is not contained. */
   readonly entity_id: string;
   readonly entity_name: string;
+  /** The person, service, host or role behind the entity, or empty. Unlike `entity_name`, it is only for display. */
+  readonly holder_name: string;
 };
 
 export type Containment = ContainedPrincipal & {

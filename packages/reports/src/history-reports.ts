@@ -15,7 +15,8 @@ export type ObjectVersion = {
   /** In RFC 3339 format. */
   readonly time: string;
   /** The display name and entity of the token. Both are empty for a change that the server made. */
-  readonly author: { readonly actor: string; readonly entity_id: string };
+  /** `actor` is the token's display name, and `name` its holder. Both are empty for a change by the server. */
+  readonly author: { readonly actor: string; readonly entity_id: string; readonly name: string };
   readonly deleted: boolean;
   /** The object's settings. Null after a deletion, or if a group lost or gained a member without being written. */
   readonly data: JsonObject | null;

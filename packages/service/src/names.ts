@@ -48,6 +48,10 @@ export const getEnrollmentPath = (group: string): string => `sys/hosts/groups/${
 /** Returns the path of a service's SPIFFE ID. */
 export const getServiceIdPath = (service: string): string => `/service/${service}`;
 
+/** Returns the name of the service that a SPIFFE ID would identify, if it has that form. */
+export const parseServiceId = (id: string): string | undefined =>
+  /^spiffe:\/\/[^/]+\/service\/([a-z\d-]+)$/.exec(id)?.[1];
+
 export const namePattern: RegExp = new RegExp(`^(?=.{1,${nameLengthMax}}$)[a-z\\d](?:[a-z\\d-]*[a-z\\d])?$`);
 
 /** Describes {@link namePattern}. It completes "must be …". */

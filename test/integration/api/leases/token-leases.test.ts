@@ -75,7 +75,9 @@ test('lists and unlocks a user who reached the mount’s lockout threshold', asy
         namespace_id: 'root',
         namespace_path: '',
         counts: 1,
-        mount_accessors: [{ mount_accessor: accessor, counts: 1, alias_identifiers: ['ann'] }],
+        mount_accessors: [
+          { mount_accessor: accessor, mount_path: 'auth/people/', counts: 1, alias_identifiers: ['ann'] },
+        ],
       },
     ],
     total: 1,

@@ -23,6 +23,7 @@ import { formatWriteOptions, type KvLocation, type KvWriteOptions, requireKvV2, 
 import { type CopiesOption, resolveStaleCopies } from './kv-stale-copies.ts';
 import { formatSecretBody, readVersionWithReferences } from './kv-versions.ts';
 import { readIfAllowed } from './kv-write-warnings.ts';
+import { getAuthorName } from './kv-author.ts';
 
 export interface CopyPaths {
   readonly path: string;
@@ -166,8 +167,7 @@ function replaceFields(before: ReferringSecret, copied: ReferringSecret): Referr
 async function findAuthor(session: CommandSession, location: KvLocation, version: number): Promise<string | undefined> {
   const metadata = (await readIfAllowed(session, [location.path('metadata')])) ?? {};
   const written = getObjectField(getObjectField(metadata, 'versions') ?? {}, String(version)) ?? {};
-  const actor = getObjectField(written, 'created_by')?.['actor'];
-  return typeof actor === 'string' && actor !== '' ? actor : undefined;
+  return getAuthorName(getObjectField(written, 'created_by')) || undefined;
 }
 
 /** Returns undefined unless a secret belongs to an environment of a team that the client may see. */

@@ -9,6 +9,7 @@ import { formatJson, formatPrintable, formatValue } from '../../program/output.t
 import { formatFittedTable } from '../../program/terminal-width.ts';
 import { createKvSubcommand, type KvLocation, type KvMountOption, requireKvV2, resolveKvLocation } from './kv-path.ts';
 import { compareFields, describeFieldChanges, type FieldChanges, readSecretVersion } from './kv-versions.ts';
+import { getAuthorName } from './kv-author.ts';
 
 /** Each version needs a request, and a secret can keep 1,000. */
 const limitDefault = 20;
@@ -73,7 +74,7 @@ async function readHistory(
     entries.push({
       version,
       created_time: formatValue(metadata['created_time']),
-      created_by: formatValue(getObjectField(metadata, 'created_by')?.['actor'] ?? ''),
+      created_by: getAuthorName(getObjectField(metadata, 'created_by')),
       state: isReadable ? 'readable' : found,
       compared_with: isReadable ? (previous?.version ?? null) : null,
       changes: isReadable && base !== undefined ? compareFields(base, found) : null,

@@ -43,10 +43,7 @@ test("shows each version's author, but not an ancestor's principal", async () =>
   await lockstep('kv put -ns=shop apps/kv/stripe key=a');
   await lockstep('kv patch -ns=shop apps/kv/stripe key=b', kim.client_token);
   const output = await lockstep('kv metadata get -ns=shop apps/kv/stripe', kim.client_token);
-  expect(output.match(/(?<=created_by +)\S.*/g)).toEqual([
-    '(ancestor namespace)',
-    `userpass-kim (entity ${kim.entity_id})`,
-  ]);
+  expect(output.match(/(?<=created_by +)\S.*/g)).toEqual(['(ancestor namespace)', `kim (entity ${kim.entity_id})`]);
 });
 
 test('applies rotation settings from a cluster file without drift, and shows unknown policies', async () => {

@@ -7,6 +7,7 @@ import { formatJson, printResponse, toSortedRows, formatTable, formatPrintable }
 import { parseKeyValueOptions, collectRepeatedOption, parseWholeNumber } from '../../program/option-values.ts';
 import { confirmLoss, type YesOption } from '../losses/confirm-loss.ts';
 import { resolveKvV2Path, createKvSubcommand, type KvMountOption } from './kv-path.ts';
+import { getAuthorName } from './kv-author.ts';
 
 interface PutOptions extends KvMountOption, YesOption {
   readonly maxVersions?: number;
@@ -51,7 +52,7 @@ function get(connect: SessionFactory): Command {
 function flattenAuthor({ created_by: author, ...version }: JsonObject): JsonObject {
   if (!isJsonObject(author)) return version;
   const entity = author['entity_id'] === undefined ? '' : ` (entity ${formatPrintable(author['entity_id'])})`;
-  return { ...version, created_by: formatPrintable(author['actor']) + entity };
+  return { ...version, created_by: formatPrintable(getAuthorName(author)) + entity };
 }
 
 function put(connect: SessionFactory): Command {

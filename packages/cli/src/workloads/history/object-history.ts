@@ -32,7 +32,7 @@ function formatHistory({ versions, omitted }: ObjectHistory): string {
     const before = versions[at + 1];
     const action = deleted ? 'deleted' : (before?.deleted ?? omitted === 0) ? 'created' : 'changed';
     const entity = author.entity_id === '' ? '' : ` (entity ${author.entity_id})`;
-    const title = `Version ${version}, ${action} ${formatTime(time)} UTC by ${author.actor || 'the server'}${entity}`;
+    const title = `Version ${version}, ${action} ${formatTime(time)} UTC by ${author.name || author.actor || 'the server'}${entity}`;
     return formatLines([title]) + (data === null ? '' : formatDifference(before?.data ?? {}, data));
   });
   const note = `The last entry is shown in full. No longer kept: ${formatCount(omitted, 'earlier version')}.\n`;

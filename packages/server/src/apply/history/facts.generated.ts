@@ -64,6 +64,8 @@ export interface StoredVersion {
   readonly content: Uint8Array | undefined;
   readonly addedMembers: readonly string[];
   readonly removedMembers: readonly string[];
+  /** The person, service, host or role that held the token. Empty if `actor` says the same. Since fact version 15. */
+  readonly name: string;
 }
 export const storedVersionCodec: wire.MessageCodec<StoredVersion> = /* @__PURE__ */ wire.createMessageCodec(
   (reader) => {
@@ -75,6 +77,7 @@ export const storedVersionCodec: wire.MessageCodec<StoredVersion> = /* @__PURE__
       content: undefined,
       addedMembers: [],
       removedMembers: [],
+      name: '',
     };
     while (!reader.isAtEnd)
       switch (reader.nextField()) {
@@ -85,6 +88,7 @@ export const storedVersionCodec: wire.MessageCodec<StoredVersion> = /* @__PURE__
         case 5: value.content = reader.readBytes(); break;
         case 6: reader.readRepeatedText(value.addedMembers); break;
         case 7: reader.readRepeatedText(value.removedMembers); break;
+        case 8: value.name = reader.readText(); break;
         default: reader.skipField();
       }
     return value;
@@ -97,6 +101,7 @@ export const storedVersionCodec: wire.MessageCodec<StoredVersion> = /* @__PURE__
     writer.writeOptionalBytes(5, value.content);
     writer.writeRepeatedText(6, value.addedMembers);
     writer.writeRepeatedText(7, value.removedMembers);
+    writer.writeText(8, value.name);
   },
 );
 

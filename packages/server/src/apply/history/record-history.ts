@@ -43,6 +43,7 @@ export function recordHistory(writer: LogEntryWriteBuffer, { author }: Transacti
   const defaults = {
     actor: '',
     entityId: '',
+    name: '',
     isDeletion: false,
     content: undefined,
     addedMembers: [],

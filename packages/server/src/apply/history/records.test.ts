@@ -10,7 +10,7 @@ test('expires deleted objects after 90 days of stable time, and then leaves no k
   const writer = createEmptyStateWriter(1);
   const mount = rootNamespaceMounts.history;
   const state = writer.mount(mount);
-  const change = { actor: '', entityId: '', content: undefined, addedMembers: [], removedMembers: [] };
+  const change = { actor: '', entityId: '', name: '', content: undefined, addedMembers: [], removedMembers: [] };
   for (const day of [10, 20])
     for (let version = 1; version <= 25; version++)
       appendVersion(state, `day-${day}`, { ...change, timeMs: day * dayMs, isDeletion: version === 25 });

@@ -10,11 +10,12 @@ import { emptyIdentity, type TemplateIdentity } from '@lockstep/contract/identit
 import type { NamespaceId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
-import { type AclRequestPath, listRequiredAclChecks } from '@lockstep/policy/policy-path';
+import { type AclRequestPath, findEquivalentPathRefusal, listRequiredAclChecks } from '@lockstep/policy/policy-path';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import type { ApiRequest } from '../api-request.ts';
 import { mayContain, type PermissionSource, type Principal, readIdentity } from './authenticate.ts';
 import { toTemplateIdentity } from '../caller-acl.ts';
+import { nameTokenHolder } from '../holder-names.ts';
 import { getRoutingState, readScope, type Scope } from '../scope.ts';
 import { createAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { prependLinks } from '@lockstep/contract/provenance';
@@ -75,12 +76,25 @@ export class RequestCaller implements Caller {
     return (path) => this.#principal.acl.capabilities(path);
   }
 
+  get mayAlso(): Caller['mayAlso'] {
+    const { acl } = this.#principal;
+    const { versionedMount } = this.#target;
+    const given = { parameters: {}, wrapSeconds: undefined };
+    return (capability, path) =>
+      acl.allows(path, capability, given) &&
+      findEquivalentPathRefusal(acl, { path, versionedMount }, { anyOf: [capability], given }) === undefined;
+  }
+
   get readsOnlyThroughTeam(): boolean {
     const given = { parameters: {}, wrapSeconds: undefined };
     return listRequiredAclChecks(this.#principal.acl, this.#target).some(
       ({ acl, path }) =>
         acl.allows(path, 'read', given) && !acl.allows(path, 'read', { ...given, excludesTeams: true }),
     );
+  }
+
+  get holderName(): string {
+    return nameTokenHolder(this.#runtime, this.#scope, this.#principal.token);
   }
 
   get satisfiedMfa(): readonly string[] {

@@ -4,6 +4,7 @@ import { parseContainmentKey, readContainment } from '@lockstep/auth/token/conta
 import { type Containment, containmentCodec, type TokenFact } from '@lockstep/auth/token/facts.generated';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { ContainmentPreview } from '@lockstep/reports/containment-reports';
+import { nameAuthor } from '@lockstep/contract/author';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -60,10 +61,10 @@ export async function previewContainment(
   const { containment, warnings } = await planContainment(runtime, call, options);
   const tally = new CredentialTally(containment, getCallScope(call));
   for await (const credential of scanCredentials(runtime, call, tally.scope)) tally.add(runtime, credential);
-  const { kind, name, entity_id, entity_name } = formatContainment(runtime, call, containment);
+  const { kind, name, entity_id, entity_name, holder_name } = formatContainment(runtime, call, containment);
   const ending = toCredentialList(tally.ending);
   return {
-    principal: { kind, name, entity_id, entity_name },
+    principal: { kind, name, entity_id, entity_name, holder_name },
     ending,
     spared: toCredentialList(tally.spared),
     ...(await readLists(runtime, call, containment, { ...options, offset: 0, limit: 100 })),
@@ -182,9 +183,10 @@ function blocksCaller({ caller }: Call, containment: Containment): boolean {
   return refusesLinks(containment, caller?.provenance ?? []);
 }
 
-/** Returns the caller's display name, or a placeholder that hides a user of an ancestor namespace from the tenant. */
-export function describeOperator({ caller }: Call): string {
-  return caller?.isFromOtherNamespace === true ? '(ancestor namespace)' : (caller?.displayName ?? '');
+/** Returns the caller's name, or a placeholder that hides a user of an ancestor namespace from the tenant. */
+export function describeOperator({ caller, factVersion }: Call): string {
+  const author = caller && nameAuthor(caller, factVersion);
+  return author?.name || (author?.actor ?? '');
 }
 
 /** The event omits the name, which may be an accessor. */

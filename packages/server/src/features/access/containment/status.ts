@@ -25,6 +25,7 @@ import { findCallerScope } from './authority.ts';
 import { toCredentialList } from './credential-tally.ts';
 import { type Exposed, listExposures } from './exposures.ts';
 import { getStore } from './store.ts';
+import { nameEntity } from '../../../request/holder-names.ts';
 
 type ListName = 'valid_elsewhere' | 'replace' | 'review';
 type ScannedCredentials = Pick<json.ContainmentStatus, 'ending' | 'spared' | 'revoked'>;
@@ -228,6 +229,8 @@ export function formatContainment(runtime: StateReader, call: Call, containment:
   const { id } = parseContainmentKey(key);
   const entityId = parsePrincipal(principals[0] ?? '', 'entity')?.id;
   const entity = readEntity(getScanState(runtime, getCallScope(call).mounts.identity), entityId ?? '');
+  const scope = getCallScope(call);
+  const holder = entity ?? readEntity(getScanState(runtime, scope.mounts.identity), containment.entityId);
   const paths = entity ? [`identity/entity/name/${entity.name}`, `identity/entity/id/${entity.id}`] : [];
   return {
     id,
@@ -235,6 +238,7 @@ export function formatContainment(runtime: StateReader, call: Call, containment:
     name: containment.name || (entityId === undefined ? id : `entity:${entity?.name ?? entityId}`),
     entity_id: entityId ?? containment.entityId,
     entity_name: entity?.name ?? containment.entityName,
+    holder_name: holder === undefined ? containment.entityName : nameEntity(runtime, scope, holder),
     state: readContainmentState(getStore(runtime), containment),
     reason: containment.reason,
     contained_time: new Date(containment.containedMs || blockedMs - runtime.time.offsetMs).toISOString(),

@@ -48,6 +48,7 @@ import { iterateCallers } from './uses/read-uses.ts';
 import { findEngine } from '../../../apply/mount-engines.ts';
 import type { UseCaller } from '../../../apply/inventory/facts.generated.ts';
 import { type EndedCredential, findStampedLinks, isHostCaller } from './ended-principals.ts';
+import { isGeneratedEntityName } from '../../../request/holder-names.ts';
 
 export interface ResolvedPrincipal {
   readonly kind: 'entity' | 'login' | 'spiffe-id' | 'token' | 'secret-id' | 'certificate';
@@ -231,11 +232,6 @@ function matchEntity(search: Search, entity: Entity | undefined): readonly Match
   return [{ kind: 'entity', name: formatEntityName(search, entity), entity, token: undefined, links: [], principals }];
 }
 
-/** Reports whether a name has the form that a first login gives its entity. */
-export function isGeneratedEntityName(name: string): boolean {
-  return /^entity_[\da-f]+$/.test(name);
-}
-
 /** Replaces a generated name with a login that selects only this entity. An AppRole's alias can be a credential. */
 function formatEntityName(search: Search, { id, name, aliasIds: [aliasId = ''] }: Entity): string {
   const alias = readAlias(getScanState(search.runtime, search.scope.mounts.identity), aliasId);
@@ -324,11 +320,32 @@ async function findDeleted(search: Search): Promise<readonly ResolvedPrincipal[]
       const match = matchCredential(search, candidate.kind, candidate.name, links.slice(0, at + 1));
       found.push({ ...match, ...candidate, entity: candidate.kind === 'token' ? match.entity : undefined });
     }
+  if (found.length === 0) found.push(...findUnusedLogins(search));
   if (found.length > 0 || search.acceptsUnknown !== true || search.spelling === undefined) return found;
   // A containment shows its name, so a token that was given as an accessor must not become one.
   return [...candidates.values()]
     .filter(({ ended }) => /^[\w-]{24,36}$/.test(ended?.accessor ?? ''))
     .map((one) => ({ ...matchCredential(search, one.kind, one.name, []), ...one }));
+}
+
+/** Finds the users that an auth mount stores, and that have no entity because they never logged in. */
+function findUnusedLogins(search: Search): readonly ResolvedPrincipal[] {
+  if ((search.spelling ?? 'login') !== 'login' || Buffer.byteLength(search.text) > storageKeyBytesMax / 2) return [];
+  return listLoginNames(search).flatMap(({ mount, name }) => {
+    const inventory = findEngine({ class: 'auth', kind: mount.kind })?.inventory;
+    if (inventory?.hasUser?.(getScanState(search.runtime, mount.id), name) !== true) return [];
+    const login = describeLogin(search, mount, name);
+    return { ...matchCredential(search, login.kind, login.name, []), ...login };
+  });
+}
+
+function describeLogin({ text }: Search, mount: AuthMount, name: string): Candidate {
+  return {
+    kind: 'login',
+    foundBy: 'login',
+    name: `login:${removePrefix(mount.path, 'auth/')}${removeAuthPath(text, mount)}`,
+    principals: [deriveLoginPrincipal(mount, name), deriveLoginPathPrincipal(mount, name)],
+  };
 }
 
 /** Lists the deleted principals that a name may mean. */
@@ -344,10 +361,7 @@ function listCandidates(search: Search): readonly Candidate[] {
   }
   add('entity', text, derivePrincipal(scope.id, 'entity', text));
   if (text.startsWith('spiffe://')) add('spiffe-id', text, derivePrincipal(scope.id, 'login', text));
-  for (const { mount, name } of listLoginNames(search)) {
-    const shown = removePrefix(mount.path, 'auth/') + removeAuthPath(text, mount);
-    add('login', shown, deriveLoginPrincipal(mount, name), deriveLoginPathPrincipal(mount, name));
-  }
+  for (const { mount, name } of listLoginNames(search)) candidates.push(describeLogin(search, mount, name));
   for (const { mount, prefix, text: accessor } of listSecretIdNames(search)) {
     const ended = { accessor, principal: deriveSecretIdPrincipal(mount.view, accessor), mount: mount.view.id };
     const name = prefix + accessor;

@@ -62,6 +62,7 @@ export function formatEnvironmentPolicy(team: string, environment: TeamEnvironme
     ...watch(named('database/static-creds/'), ['read']),
     ...allow(['database/rotate-role/', 'pki/issue/', 'pki/sign/'].flatMap(named), ['update']),
     ...allow(listNestedPaths('sys/leases/revoke/database/creds/', team, environment), ['update']),
+    formatRule('sys/leases/search', ['read']),
     ...allow(listServicePaths(team, environment), ['create', 'read', 'update', 'delete']),
     formatReportRule(getPkiReportPath('pki/')),
     formatReportRule(spiffeReportPath),

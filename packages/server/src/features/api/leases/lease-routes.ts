@@ -12,6 +12,7 @@ import { listLeases, describeLease } from './read-routes.ts';
 import { renewLease } from './renew-lease.ts';
 import { leaseMaintenanceRoutes } from './maintenance-routes.ts';
 import { revokeLease, revokeLeasesByPrefix } from './revoke-leases.ts';
+import { searchLeases, searchLeasesFields } from './search-leases.ts';
 
 const id = textField({ description: 'Lease id', default: '' });
 const urlId = aliasField('lease_id', textField({ description: 'Lease id, given in the path', default: '' }));
@@ -57,6 +58,14 @@ function lookupRoutes(runtime: StateReader): readonly Route<LeaseFact>[] {
       fields: { lease_id: id },
       findSubject: (fields) => ({ kind: 'lease', id: fields.lease_id }),
       handle: (call, fields) => ({ reply: { data: describeLease(runtime, call, fields.lease_id) } }),
+    }),
+    route.harmless({
+      operation: 'read',
+      path: 'leases/search',
+      summary: 'List or search the leases that the caller may list, with their holders',
+      lockExemption: 'revocation',
+      fields: searchLeasesFields,
+      handle: async (call, fields) => ({ reply: { data: await searchLeases(runtime, call, fields) } }),
     }),
     ...withAliases(
       route.harmless({

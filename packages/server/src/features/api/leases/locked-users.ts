@@ -52,7 +52,12 @@ async function listLocked(runtime: StateReader, call: Call, accessor: string): P
   for (const { view: mount } of mountsWithLockout(runtime, call, accessor)) {
     const names = await listLockedUsers({ mount, now: call.now, state: runtime.state(mount.id) });
     if (names.length > 0)
-      locked.push({ mount_accessor: mount.accessor, counts: names.length, alias_identifiers: names });
+      locked.push({
+        mount_accessor: mount.accessor,
+        mount_path: mount.path,
+        counts: names.length,
+        alias_identifiers: names,
+      });
   }
   const total = locked.reduce((sum, { counts }) => sum + counts, 0);
   const summary = {

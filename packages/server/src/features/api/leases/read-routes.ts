@@ -2,7 +2,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
-import { getTokenNamespace, readTokenRecord } from '@lockstep/auth/token/lookup';
+import { getTokenNamespace, readTokenRecord, type Token } from '@lockstep/auth/token/lookup';
+import { getTokenLinks } from '@lockstep/auth/token/links';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { PageRequest } from '@lockstep/contract/list-page';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -11,8 +12,9 @@ import { leasesPerListOrRevokeBatchMax, listedLeasesMax } from '../../../limits.
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { listTokenLeasesInFolder, findTokenByLeaseId, type LeaseCall } from './token-leases.ts';
 import { getCallScope } from '../../../request/scope.ts';
-import { findLeasedName } from '../../../background/credential-scans.ts';
+import { findLeasedName, getScanState } from '../../../background/credential-scans.ts';
 import { findHolder } from '../../../background/credential-holder.ts';
+import { nameEntity, nameTokenHolder } from '../../../request/holder-names.ts';
 
 /** Returns a lease. Throws `invalid-input`, with the message that Vault clients expect, if it does not exist. */
 export function requireLease(runtime: StateReader, call: LeaseCall, id: string): Lease {
@@ -26,6 +28,16 @@ export function requireLease(runtime: StateReader, call: LeaseCall, id: string):
 export function describeLease(runtime: StateReader, call: LeaseCall, id: string): JsonObject {
   const token = findTokenByLeaseId(runtime, id, call);
   const lease = token ?? requireLease(runtime, call, id);
+  return {
+    ...formatLease(call, id, lease),
+    ...('payload' in lease
+      ? { credential_name: findLeasedName(runtime, lease), holder: describeHolder(runtime, call, lease) }
+      : {}),
+  };
+}
+
+/** Returns the fields of Vault's lookup response. */
+export function formatLease(call: LeaseCall, id: string, lease: Lease | Token): JsonObject {
   const issuedMs = 'createdMs' in lease ? lease.createdMs : lease.issuedMs;
   const isEnding = 'isRevoking' in lease && lease.isRevoking;
   const rfc3339 = (ms: number): string => new Date(ms).toISOString();
@@ -37,22 +49,31 @@ export function describeLease(runtime: StateReader, call: LeaseCall, id: string)
     last_renewal: lease.renewedMs === 0 ? null : rfc3339(lease.renewedMs),
     renewable: lease.isRenewable && !isEnding,
     ttl: Math.max(0, Math.floor((lease.expiresMs - call.now) / 1_000)),
-    ...('payload' in lease
-      ? { credential_name: findLeasedName(runtime, lease), holder: describeHolder(runtime, call, lease) }
-      : {}),
   };
 }
 
+type LeaseHolder = Readonly<
+  Record<
+    'name' | 'display_name' | 'entity_id' | 'entity_name' | 'host_name' | 'host_entity_id' | 'host_entity_name',
+    string
+  >
+>;
+
 /** Omits the accessor, because the `default` policy allows a lookup, and a holder from another namespace. */
-function describeHolder(runtime: StateReader, call: LeaseCall, lease: Lease): JsonObject {
-  const holder = findHolder(runtime, getCallScope(call), lease.links);
-  const token = readTokenRecord(runtime.state(clusterMounts.token), lease.tokenId);
+export function describeHolder(runtime: StateReader, call: LeaseCall, lease: Lease | Token): LeaseHolder {
+  const scope = getCallScope(call);
+  const isSecret = 'payload' in lease;
+  const { entity, host } = findHolder(runtime, scope, isSecret ? lease.links : getTokenLinks(lease));
+  const token = isSecret ? readTokenRecord(getScanState(runtime, clusterMounts.token), lease.tokenId) : lease;
+  const tokenName = (): string => (token === undefined ? '' : nameTokenHolder(runtime, scope, token));
   return {
+    name: entity === undefined ? tokenName() : nameEntity(runtime, scope, entity),
     display_name: token !== undefined && getTokenNamespace(token) === call.namespace.id ? token.displayName : '',
-    entity_id: holder.entity?.id ?? '',
-    entity_name: holder.entity?.name ?? '',
-    host_entity_id: holder.host?.id ?? '',
-    host_entity_name: holder.host?.name ?? '',
+    entity_id: entity?.id ?? '',
+    entity_name: entity?.name ?? '',
+    host_name: host === undefined ? '' : nameEntity(runtime, scope, host),
+    host_entity_id: host?.id ?? '',
+    host_entity_name: host?.name ?? '',
   };
 }
 

@@ -41,7 +41,7 @@ export function findAnyTokenByLeaseId(
   return token.expiresMs > 0 && getLeaseId(token) === leaseId ? token : undefined;
 }
 
-function getLeaseId(token: Token): string {
+export function getLeaseId(token: Token): string {
   return `${token.path}/${token.id}${getLeaseIdSuffix(getTokenNamespace(token))}`;
 }
 
@@ -102,26 +102,42 @@ export async function listTokenLeasesInFolder(
   call: LeaseCall,
 ): Promise<ReadonlySet<string>> {
   const names = new Set<string>();
-  const pacer = { yieldedAtMs: performance.now() };
   for (const source of listTokenSources(runtime, folder, call)) {
-    let scanned = 0;
-    for await (const page of scanTokens(runtime, source, folder)) {
-      await yieldIfTimeSliceElapsed(pacer);
-      const tokens = page.tokens.filter(
-        (token) => keepIfAlive(runtime.state(clusterMounts.token), token, call.now) !== undefined,
-      );
-      for (const token of tokens) names.add(getChildName(getLeaseId(token), folder));
+    for await (const token of scanValidTokensOfSource(runtime, source, folder, call)) {
+      names.add(getChildName(getLeaseId(token), folder));
       // Stop early if `folder` is above the mount path. All of the mount's tokens then appear under the same subfolder.
-      if (tokens.length > 0 && folder.length < source.path.length) break;
-      scanned += page.scanned;
-      if (scanned > listedTokensMax)
-        throw new LockstepError(
-          'failed-precondition',
-          `cannot list more than ${listedTokensMax} tokens of ${source.path}; they can still be revoked by prefix`,
-        );
+      if (folder.length < source.path.length) break;
     }
   }
   return names;
+}
+
+/** Yields the valid, expiring tokens that were issued under `folder`, in no order. */
+export async function* scanValidTokens(runtime: StateReader, folder: string, call: LeaseCall): AsyncGenerator<Token> {
+  for (const source of listTokenSources(runtime, folder, call))
+    yield* scanValidTokensOfSource(runtime, source, folder, call);
+}
+
+async function* scanValidTokensOfSource(
+  runtime: StateReader,
+  source: TokenSource,
+  folder: string,
+  call: LeaseCall,
+): AsyncGenerator<Token> {
+  const pacer = { yieldedAtMs: performance.now() };
+  let scanned = 0;
+  for await (const page of scanTokens(runtime, source, folder)) {
+    await yieldIfTimeSliceElapsed(pacer);
+    yield* page.tokens.filter(
+      (token) => keepIfAlive(runtime.state(clusterMounts.token), token, call.now) !== undefined,
+    );
+    scanned += page.scanned;
+    if (scanned > listedTokensMax)
+      throw new LockstepError(
+        'failed-precondition',
+        `cannot list more than ${listedTokensMax} tokens of ${source.path}; they can still be revoked by prefix`,
+      );
+  }
 }
 
 function getChildName(id: string, folder: string): string {

@@ -90,7 +90,7 @@ function readHistory({ state }: Call, { path, format }: ReturnType<typeof requir
     return {
       version: lastVersion - age,
       time: new Date(stored.timeMs).toISOString(),
-      author: { actor: stored.actor, entity_id: stored.entityId },
+      author: { actor: stored.actor, entity_id: stored.entityId, name: stored.name || stored.actor },
       deleted: stored.isDeletion,
       data: content === undefined ? null : format(content),
       ...(added.length + removed.length === 0 ? {} : { members: { added, removed } }),

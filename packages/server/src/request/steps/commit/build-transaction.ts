@@ -49,7 +49,8 @@ export function buildTransaction(
     restoredIndex: admitted.restoredIndex,
     decidedMs: admitted.call.now,
     facts: all,
-    author: caller !== undefined && all.some((fact) => hasHistory(fact.mount)) ? nameAuthor(caller) : undefined,
+    author:
+      caller !== undefined && all.some((fact) => hasHistory(fact.mount)) ? nameAuthor(caller, factVersion) : undefined,
     // Skip the idempotency record in two cases:
     // - The request changes nothing. It is safe to repeat, and its reply may contain a token.
     // - The request was rejected. Replaying its empty reply would report success.
