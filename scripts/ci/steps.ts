@@ -82,7 +82,8 @@ const rows: readonly Row[] = [
 
   { name: 'console', part: 'suites', tier: 'full', limitMinutes: 15, privilege: 'namespaces',
     summary: 'Test the web console',
-    suites: { console: ['test/console'] }, tools: ['chromium', 'ip', 'oauth2-proxy', 'openbao-plugin-auth-userpass'] },
+    suites: { console: ['test/console'] }, tools: ['chromium', 'haproxy', 'ip', 'oauth2-proxy',
+    'openbao-plugin-auth-userpass', 'slapd'] },
   { name: 'site', part: 'suites', tier: 'full', limitMinutes: 15,
     summary: 'Build the documentation site, and test its links, navigation and search',
     suites: { site: ['test/site'] }, tools: ['chromium'] },
