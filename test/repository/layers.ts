@@ -470,6 +470,7 @@ export const serverFilesThatTestEngineKinds: readonly string[] = [
   'features/workloads/services/service-entity.ts',
   'request/audit/audited-request.ts',
   'request/authorize/audited-workload.ts',
+  'request/authorize/holder-names.ts',
   'request/inventory/observed-use.ts',
   'request/inventory/request-use.ts',
   'request/routing/mount-finder.ts',

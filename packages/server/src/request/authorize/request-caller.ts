@@ -15,7 +15,7 @@ import type { Link } from '@lockstep/contract/provenance.generated';
 import type { ApiRequest } from '../api-request.ts';
 import { mayContain, type PermissionSource, type Principal, readIdentity } from './authenticate.ts';
 import { toTemplateIdentity } from '../caller-acl.ts';
-import { nameTokenHolder } from '../holder-names.ts';
+import { nameTokenHolder } from './holder-names.ts';
 import { getRoutingState, readScope, type Scope } from '../scope.ts';
 import { createAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { prependLinks } from '@lockstep/contract/provenance';

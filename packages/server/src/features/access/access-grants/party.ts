@@ -12,7 +12,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { findValidToken, resolvePermissions } from '../../../request/authorize/authenticate.ts';
 import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../../request/scope.ts';
-import { isGeneratedEntityName } from '../../../request/holder-names.ts';
+import { isGeneratedEntityName } from '../../../request/authorize/holder-names.ts';
 import { findAuthMountName } from '../../../request/access-grants/access-rules.ts';
 
 /** The caller of a route under `sys/access-requests`, without its access grants. */

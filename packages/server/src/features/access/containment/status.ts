@@ -25,7 +25,7 @@ import { findCallerScope } from './authority.ts';
 import { toCredentialList } from './credential-tally.ts';
 import { type Exposed, listExposures } from './exposures.ts';
 import { getStore } from './store.ts';
-import { nameEntity } from '../../../request/holder-names.ts';
+import { nameEntity } from '../../../request/authorize/holder-names.ts';
 
 type ListName = 'valid_elsewhere' | 'replace' | 'review';
 type ScannedCredentials = Pick<json.ContainmentStatus, 'ending' | 'spared' | 'revoked'>;

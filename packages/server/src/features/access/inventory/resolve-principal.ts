@@ -48,7 +48,7 @@ import { iterateCallers } from './uses/read-uses.ts';
 import { findEngine } from '../../../apply/mount-engines.ts';
 import type { UseCaller } from '../../../apply/inventory/facts.generated.ts';
 import { type EndedCredential, findStampedLinks, isHostCaller } from './ended-principals.ts';
-import { isGeneratedEntityName } from '../../../request/holder-names.ts';
+import { isGeneratedEntityName } from '../../../request/authorize/holder-names.ts';
 
 export interface ResolvedPrincipal {
   readonly kind: 'entity' | 'login' | 'spiffe-id' | 'token' | 'secret-id' | 'certificate';

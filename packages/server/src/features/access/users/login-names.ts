@@ -4,7 +4,7 @@ import { findAliasByName, readAlias, readEntity } from '@lockstep/auth/identity/
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { getRoutingState, type Scope } from '../../../request/scope.ts';
-import { isGeneratedEntityName } from '../../../request/holder-names.ts';
+import { isGeneratedEntityName } from '../../../request/authorize/holder-names.ts';
 
 export interface NamedLogin {
   /** The auth mount's path, without `auth/` and the final slash. */

@@ -14,7 +14,7 @@ import { listTokenLeasesInFolder, findTokenByLeaseId, type LeaseCall } from './t
 import { getCallScope } from '../../../request/scope.ts';
 import { findLeasedName, getScanState } from '../../../background/credential-scans.ts';
 import { findHolder } from '../../../background/credential-holder.ts';
-import { nameEntity, nameTokenHolder } from '../../../request/holder-names.ts';
+import { nameEntity, nameTokenHolder } from '../../../request/authorize/holder-names.ts';
 
 /** Returns a lease. Throws `invalid-input`, with the message that Vault clients expect, if it does not exist. */
 export function requireLease(runtime: StateReader, call: LeaseCall, id: string): Lease {

@@ -5,7 +5,7 @@ import type { ObjectReference, PolicyAssignment } from '@lockstep/reports/access
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Scope } from '../../../../request/scope.ts';
 import type { Grant } from '../grants.ts';
-import { isGeneratedEntityName } from '../../../../request/holder-names.ts';
+import { isGeneratedEntityName } from '../../../../request/authorize/holder-names.ts';
 import type { ReportContext } from './context.ts';
 import type { Access, TokenSubject } from './subjects.ts';
 import { getServicePath } from '@lockstep/service/names';

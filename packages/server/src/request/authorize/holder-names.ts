@@ -8,9 +8,8 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { hostGroupRolePrefix, parseServiceId, serviceAliasPrefix, spiffeAuthMount } from '@lockstep/service/names';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { hostCallerPrefix } from './inventory/identify-caller.ts';
-import type { StateReader } from './runtime-interfaces.ts';
-import { getRoutingState, type Scope } from './scope.ts';
+import type { StateReader } from '../runtime-interfaces.ts';
+import { getRoutingState, type Scope } from '../scope.ts';
 
 /** Maximum length of a name, in UTF-16 code units. Each version of a secret stores one. */
 const nameLengthMax = 128;
@@ -52,7 +51,7 @@ export function isGeneratedEntityName(name: string): boolean {
 
 function findEntityName(runtime: Reader, scope: Scope, entity: Entity): string | undefined {
   const host = findMetadata(entity, 'lockstep_host');
-  if (host !== undefined && entity.name === `host-${host}`) return hostCallerPrefix + host;
+  if (host !== undefined && entity.name === `host-${host}`) return `host:${host}`;
   const name = isGeneratedEntityName(entity.name) ? findLoginName(runtime, scope, entity) : entity.name;
   return name?.slice(0, nameLengthMax).toWellFormed();
 }
@@ -92,7 +91,7 @@ function nameAppRoleLogin(folder: string, alias: Alias): string | undefined {
   if (role === undefined) return undefined;
   if (!alias.name.startsWith(`${role}/`)) return folder + role;
   return role.startsWith(hostGroupRolePrefix)
-    ? hostCallerPrefix + alias.name.slice(role.length + 1)
+    ? `host:${alias.name.slice(role.length + 1)}`
     : folder + alias.name;
 }
 
