@@ -103,6 +103,7 @@ All paths under \`/v1/\`, with each engine and login method mounted under the na
 \`lockstep path-help PATH\` shows the same for a running cluster, and \`sys/internal/specs/openapi\` is an OpenAPI document.
 
 A duration is a number of seconds, or text such as \`90m\` or \`30d\`. \`LIST\` is also \`GET\` with \`?list=true\`, and \`PUT\` is the same as \`POST\`.
+A write can [name the state that its author saw](conditional-writes.md), or only create.
 
 ${mounts.map(([mount]) => `[${mount}/](${getFile(mount)})`).join(' · ')}
 

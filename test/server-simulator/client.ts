@@ -64,6 +64,11 @@ export async function sendRequest<Data>(request: Request, clock: { wallMs: numbe
   return { ...fields, ...timing, requestId, ok: status < 300, status, code, isRefused, headers, body: bytes };
 }
 
+/** Returns the options of a request with these headers, whose names are in lower case. */
+export function withHeaders(headers: { readonly [name: string]: string }): RequestOptions {
+  return { headerValues: (name) => [headers[name] ?? []].flat(), headerNames: () => Object.keys(headers) };
+}
+
 /** Returns the value of a header, or an empty string. */
 export function getHeader({ headers }: Pick<Response, 'headers'>, name: string): string {
   return headers.find((_, at) => at % 2 === 1 && headers[at - 1]?.toLowerCase() === name.toLowerCase()) ?? '';

@@ -6,7 +6,7 @@
 // A race is two requests on objects of their own, of which each must be refused once the other has taken effect.
 import type { SeededRandom } from '../simulator/random.ts';
 import { createPerson } from './approle.ts';
-import type { Response } from './client.ts';
+import { type Response, withHeaders } from './client.ts';
 import { hasGoneBack } from './model/oracle.ts';
 import { sleep } from './platform/virtual-time.ts';
 import { allowTeam, removeHosts } from './service-client.ts';
@@ -21,6 +21,7 @@ type Race = (team: string, random: SeededRandom) => Promise<readonly [Send, Send
 const prefix = 'race';
 /** An unused invitation ends after 15 minutes, and then no longer keeps its environment. */
 const raceMsMax = 10 * minuteMs;
+const onlyCreate = withHeaders({ 'if-none-match': '*' });
 const env = { KEY: 'secret/outside#value' };
 
 /** Needs the mounts `secret/` and `auth/people/`, and those of services. */
@@ -61,8 +62,8 @@ export async function createTeamRaces(
       await prepareAddition(team, random),
     ],
     'two-creations': async (team) => [
-      () => call('write', `sys/teams/${team}`, { cas: 0, environments: { dev: {} } }),
-      () => call('write', `sys/teams/${team}`, { cas: 0, environments: { qa: {} } }),
+      () => call('write', `sys/teams/${team}`, { environments: { dev: {} } }, onlyCreate),
+      () => call('write', `sys/teams/${team}`, { environments: { qa: {} } }, onlyCreate),
     ],
     'group-and-addition': async (team, random) => [
       () => call('write', `identity/group/name/${team}-qa`, { policies: ['outsiders'] }),

@@ -46,6 +46,8 @@ export type ErrorCode =
   | 'rate-limited'
   /** The cluster's state is older than a state that this caller has already seen. */
   | 'state-behind'
+  /** The state is not the one that a conditional write has named. */
+  | 'precondition-unmet'
   | 'not-initialized'
   /** An administrator has locked the namespace or one of its ancestors. */
   | 'namespace-locked'
@@ -81,6 +83,10 @@ export type ErrorSubcode =
   | 'overloaded'
   /** `unavailable`: a credential's validity depends on a clock step that the cluster has not accepted. */
   | 'clock-step'
+  /** `precondition-unmet`: the result of a read that the write names has changed. */
+  | 'stale'
+  /** `precondition-unmet`: the write only creates, and its object exists. */
+  | 'exists'
   /** `unavailable`: the client could not connect for its last attempt. */
   | 'not-sent';
 

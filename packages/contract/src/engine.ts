@@ -91,7 +91,10 @@ export interface Route<Fact>
 /** The declaration of a {@link Route}. Its `fields` determine the handler's input type. Flags default to false. */
 export interface RouteDefinition<Fact, S extends Fields>
   extends Partial<
-    Omit<Route<Fact>, 'authorizedAs' | 'exists' | 'findLoginRole' | 'revalidate' | 'storedSecrets' | 'handle'>
+    Omit<
+      Route<Fact>,
+      'authorizedAs' | 'exists' | 'findLoginRole' | 'replacesObject' | 'revalidate' | 'storedSecrets' | 'handle'
+    >
   > {
   readonly operation: Operation;
   readonly path: string;
@@ -100,6 +103,7 @@ export interface RouteDefinition<Fact, S extends Fields>
   readonly authorizedAs?: (call: Call, fields: Partial<FieldValues<S>>) => ImpliedRequest;
   readonly exists?: (call: Call, fields: FieldValues<S>) => boolean;
   readonly findLoginRole?: (state: ReadableState, fields: Partial<FieldValues<S>>) => string;
+  readonly replacesObject?: (call: Call, fields: FieldValues<S>) => boolean;
   readonly revalidate?: (call: Call, fields: FieldValues<S>) => Validator;
   readonly storedSecrets?: (call: Call, fields: FieldValues<S>) => StoredSecrets;
   readonly handle: (call: Call, fields: FieldValues<S>) => Decision<Fact> | Promise<Decision<Fact>>;
@@ -140,6 +144,8 @@ export function createRouteFactory<Fact>(): RouteFactory<DefineRoute<Fact>> {
     exists: definition.exists,
     findLoginRole: definition.findLoginRole,
     revalidate: definition.revalidate,
+    comparedState: definition.comparedState,
+    replacesObject: definition.replacesObject,
     storedSecrets: definition.storedSecrets,
     needsMainThread: definition.needsMainThread ?? false,
     needsSudo: definition.needsSudo ?? false,

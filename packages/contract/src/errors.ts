@@ -21,6 +21,8 @@ export const errorTable = {
   'outcome-unknown': { grpc: 'UNKNOWN', http: 409, exit: 2, refused: false },
   /** The cluster's state is older than a state that the client has already seen. */
   'state-behind': { grpc: 'FAILED_PRECONDITION', http: 412, exit: 2, refused: true },
+  /** The state is not the one that a conditional write has named. */
+  'precondition-unmet': { grpc: 'FAILED_PRECONDITION', http: 412, exit: 2, refused: true },
   'too-large': { grpc: 'RESOURCE_EXHAUSTED', http: 413, exit: 2, refused: true },
   'unsupported-media-type': { grpc: 'INVALID_ARGUMENT', http: 415, exit: 2, refused: true },
   'rate-limited': { grpc: 'RESOURCE_EXHAUSTED', http: 429, exit: 2, refused: true },
@@ -53,6 +55,8 @@ export const errorTable = {
  * - `required-field`: a KV write that is not forced removes a field that a service requires, or adds a reserved one.
  * - `deleted-version`: the KV version of a rollback is deleted, and can be undeleted.
  * - `clock-step`: a credential's validity depends on a clock step that the cluster has not accepted.
+ * - `stale`: the result of a read that the write names has changed.
+ * - `exists`: the write only creates, and its object exists.
  */
 export type ErrorSubcode =
   | 'missing-token'
@@ -65,7 +69,9 @@ export type ErrorSubcode =
   | 'missing-cluster-path'
   | 'rate-limit-quota'
   | 'overloaded'
-  | 'clock-step';
+  | 'clock-step'
+  | 'stale'
+  | 'exists';
 
 /**
  * An error that is safe to return to the caller. The message is in lower case, names the object and the rule, and
@@ -108,7 +114,8 @@ export class LockstepError extends Error {
 
 /** Reports whether the error blames the request. Retryable errors and unknown outcomes do not. */
 export function isClientError(error: unknown): boolean {
-  return error instanceof LockstepError && [400, 403, 404, 405, 413, 415].includes(errorTable[error.code].http);
+  if (!(error instanceof LockstepError)) return false;
+  return error.code === 'precondition-unmet' || [400, 403, 404, 405, 413, 415].includes(errorTable[error.code].http);
 }
 
 /**

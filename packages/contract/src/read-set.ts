@@ -91,7 +91,8 @@ export class ReadSet {
   }
 }
 
-function isPlainRead(decision: BuiltInDecision<unknown>): boolean {
+/** Reports whether a decision changes and issues nothing. */
+export function isPlainRead(decision: BuiltInDecision<unknown>): boolean {
   const { facts = [], parentFacts = [], login, lease, effect, builtIn, isUntracked } = decision;
   const hasFacts = facts.length + parentFacts.length > 0;
   return !hasFacts && (login ?? lease ?? effect ?? builtIn) === undefined && isUntracked !== true;

@@ -1,4 +1,5 @@
 // The members of `Route` (engine.ts) that few routes declare, grouped by purpose. Each has a default.
+import type { JsonObject } from './base/json.ts';
 import type { Call } from './call.ts';
 import type { Reply } from './reply.ts';
 import type { ImpliedRequest } from './implied-request.ts';
@@ -68,6 +69,19 @@ export interface RouteProtocolMembers {
    * value with it if the hash of the last declaration does not decide. The values never leave the node.
    */
   readonly storedSecrets?: ((call: Call, fields: never) => StoredSecrets) | undefined;
+  /**
+   * What a conditional write compares if it names a state that this read has returned. By default, that is the whole
+   * reply of a list, or of a read whose path can also be changed. Any other read cannot be a precondition.
+   * - `reply`: the whole reply. The handler must only read the state.
+   * - A function: its result for the reply's data. Omit what changes with time or use.
+   * - `none`: the read cannot be a precondition, for example because it issues a credential.
+   */
+  readonly comparedState?: 'reply' | 'none' | ((data: JsonObject) => unknown) | undefined;
+  /**
+   * Returns whether a write would change an existing object, for `If-None-Match`. Declare it if the body names the
+   * object. Unlike `exists`, it does not affect the required capability.
+   */
+  readonly replacesObject?: ((call: Call, fields: never) => boolean) | undefined;
   /**
    * True if the route exists only to tell callers the correct path. Such routes are omitted from the API documentation.
    */

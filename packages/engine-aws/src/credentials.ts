@@ -38,9 +38,9 @@ const issueAtSts = {
 };
 
 export const credentialRoutes: readonly Route<AwssecretsFact>[] = [
-  route({ operation: 'read', path: 'creds/:name', ...issue }),
+  route({ operation: 'read', path: 'creds/:name', comparedState: 'none', ...issue }),
   route({ operation: 'write', path: 'creds/:name', ...issue }),
-  route({ operation: 'read', path: 'sts/:name', aliasOf: 'creds/:name', ...issueAtSts }),
+  route({ operation: 'read', path: 'sts/:name', aliasOf: 'creds/:name', comparedState: 'none', ...issueAtSts }),
   route({ operation: 'write', path: 'sts/:name', aliasOf: 'creds/:name', ...issueAtSts }),
 ];
 

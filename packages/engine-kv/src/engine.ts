@@ -155,6 +155,7 @@ const secretRoutes: readonly Route<KvFact>[] = [
         max: secretDepthMax,
       }),
     },
+    comparedState: 'reply',
     handle: readSubkeys,
   }),
 ];

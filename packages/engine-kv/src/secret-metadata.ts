@@ -1,8 +1,8 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact, MetadataPair, MetadataWritten } from './facts.generated.ts';
-import { hasSecret, readMetadata, readSecretSettings } from './records.ts';
+import { hasSecret, readKvConfig, readMetadata, readSecretSettings } from './records.ts';
 import { formatSecretMetadata, createNotFoundError } from './replies.ts';
 import { requireSecretPath } from './secret-path.ts';
 import type { SettingsRequest } from './settings.ts';
@@ -34,11 +34,11 @@ export interface MetadataRequest extends SettingsRequest {
  * Updates a secret's settings, creating the secret if needed. Omitted fields are unchanged, and custom metadata is
  * replaced as a whole.
  */
-export function writeSecretMetadata(_call: Call, request: MetadataRequest): Decision<KvFact> {
+export function writeSecretMetadata(call: Call, request: MetadataRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const given = request.custom_metadata;
   const customMetadata = given === undefined ? undefined : checkCountAndSort(parseCustomMetadata(given ?? {}));
-  return { facts: [buildMetadataFact(path, request, customMetadata)], reply: {} };
+  return { facts: [buildMetadataFact(path, request, customMetadata)], reply: warnOfMountLimit(call, request) };
 }
 
 /** Like `writeSecretMetadata`, but requires an existing secret and merges custom metadata (null removes a key). */
@@ -55,7 +55,7 @@ export function patchSecretMetadata(call: Call, request: MetadataRequest): Decis
         given === undefined ? undefined : checkCountAndSort(mergeCustomMetadata(call, path, given)),
       ),
     ],
-    reply: {},
+    reply: warnOfMountLimit(call, request),
   };
 }
 
@@ -64,6 +64,15 @@ export function removeSecret(call: Call, request: { readonly path: string }): De
   const path = requireSecretPath(request.path);
   if (!hasSecret(call.state, path)) return { reply: {} };
   return { facts: [{ type: 'secretRemoved', path }], reply: {} };
+}
+
+/** As in Vault, a secret's `max_versions` has no effect if that of its mount is larger. */
+function warnOfMountLimit({ state, mount }: Call, { max_versions: requested = 0 }: MetadataRequest): Reply {
+  if (requested === 0) return {};
+  const { maxVersions } = readKvConfig(state);
+  if (maxVersions <= requested) return {};
+  const warning = `the secret keeps ${maxVersions} versions, not ${requested}, because the larger max_versions applies; to keep fewer, lower it at ${mount.path}config`;
+  return { warnings: [warning] };
 }
 
 function buildMetadataFact(

@@ -3,9 +3,7 @@
 import { parseDuration } from '@lockstep/contract/duration';
 import { type Call, type Decision, defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { bodyField, objectField, textField, withExactNumbers } from '@lockstep/contract/fields';
-import type { ImpliedRequest } from '@lockstep/contract/implied-request';
-import { secretField } from '@lockstep/contract/secret-fields';
+import { bodyField, withExactNumbers } from '@lockstep/contract/fields';
 import { type JsonObject, isRawNumber } from '@lockstep/contract/json';
 import { withEventOnSuccess } from '@lockstep/contract/event-on-success';
 import { applyKvFact } from './apply.ts';
@@ -58,29 +56,6 @@ async function writeSecret(
   };
 }
 
-interface ConditionalWrite {
-  readonly path: string;
-  readonly data: JsonObject | undefined;
-  readonly etag: string | undefined;
-}
-
-/**
- * Replaces a secret unless it has changed since a read. The body of a write is the secret, and every path can name one,
- * so this request uses the method that Vault leaves free.
- */
-async function writeIfUnchanged(call: Call, { path, data = {}, etag }: ConditionalWrite): Promise<Decision<KvFact>> {
-  if (etag === undefined) throw new LockstepError('unsupported-operation', 'unsupported operation');
-  const exists = readMetadata(call.state, requireSecretPath(path)) !== undefined;
-  if (etag !== (exists ? revalidateSecret(call, { path }).etag : ''))
-    throw new LockstepError('failed-precondition', 'the secret has changed since it was read; read it again');
-  return await writeSecret(call, { path, secret: data });
-}
-
-/** Returns the write that has the same effect. */
-function describeConditionalWrite(call: Call, { path = '', data = {} }: Partial<ConditionalWrite>): ImpliedRequest {
-  return { capability: readMetadata(call.state, path) === undefined ? 'create' : 'update', path, readBody: () => data };
-}
-
 export const unversionedKv: Engine = defineEngine<KvFact>({
   kind: 'kv-v1',
   description: 'secrets without versions',
@@ -110,18 +85,6 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
       fields: { ...fields, secret: withExactNumbers(bodyField({ description: 'Secret data' })) },
       exists: (call, { path }) => readMetadata(call.state, path) !== undefined,
       handle: withEventOnSuccess(({ path }) => ({ type: 'kv-v1/write', path }), writeSecret),
-    }),
-    route.reviewed({
-      operation: 'patch',
-      path: ':path*',
-      summary: 'Create or replace a secret, unless it has changed since a read',
-      fields: {
-        ...fields,
-        data: secretField(withExactNumbers(objectField({ description: 'All fields of the secret' }))),
-        etag: textField({ description: 'ETag header of the read, or empty if the secret did not exist', max: 128 }),
-      },
-      authorizedAs: describeConditionalWrite,
-      handle: withEventOnSuccess(({ path }) => ({ type: 'kv-v1/write', path }), writeIfUnchanged),
     }),
     route.reviewed({
       operation: 'delete',

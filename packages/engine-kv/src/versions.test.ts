@@ -130,6 +130,15 @@ describe('Vault-compatible responses', () => {
     expect(tried.state.size).toBe(0);
   });
 
+  it.each(['write', 'patch'] as const)("a %s warns of a max_versions that the mount's overrides", async (operation) => {
+    const tried = await createWithVersions({ a: '1' });
+    await tried.request('write', 'config', { max_versions: 50 });
+    expect(await tried.request(operation, 'metadata/web', { max_versions: 2 })).toEqual({
+      warnings: [expect.stringContaining('keeps 50 versions, not 2')],
+    });
+    for (const limit of [0, 50, 51]) expect(await tried.request(operation, 'metadata/web', { max_versions: limit })).toEqual({});
+  });
+
   it('undeleting a version restarts its delete_version_after', async () => {
     const tried = engine();
     await tried.request('write', 'metadata/web', { delete_version_after: '1h' });

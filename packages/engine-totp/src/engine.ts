@@ -74,6 +74,7 @@ export const totp: Engine = defineEngine<TotpFact>({
       path: 'code/:name',
       uses: { name: { kind: 'key', folder: 'keys/' } },
       summary: 'Generate the current code',
+      comparedState: 'none',
       fields: name,
       handle: generateCurrentCode,
     }),

@@ -19,6 +19,7 @@ export type KeyPurpose =
   | 'member'
   | 'fencing'
   | 'denial'
+  | 'precondition'
   | 'session';
 
 export const symmetricKeyBytes = 32;

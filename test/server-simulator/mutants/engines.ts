@@ -128,6 +128,12 @@ export const mutants: readonly MutantRow[] = [
     ['/engine-kv/src/apply.ts', 'deletionMs: computeDeletionMs(state, path, timeMs)', 'deletionMs: 0'],
   ],
   [
+    'precondition-is-not-recorded',
+    'kv-changes',
+    'kv-change/lost-update',
+    ['/commit/decide-and-commit.ts', 'expects.push(...inFlight.progress.preconditions)', 'expects.push()'],
+  ],
+  [
     'idempotency-key-ignored',
     'kv',
     'kv-version/idempotency',

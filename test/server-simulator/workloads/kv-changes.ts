@@ -1,17 +1,20 @@
 // Invariants: a rollback needs only `update`, and restores its version. Only a forced write, or a rollback to the
 // preceding version, removes a required field or adds a reserved one. A move loses no write.
 // The report on a moved secret has the readers of its earlier paths, or a gap. A `deny` without `data/` denies.
-// Of two conditional writes after the same read, at most one succeeds. A patch tells a reader of a stale copy.
+// Concurrent conditional writes lose no update. A patch tells a reader of a stale copy.
 import type { PathReport } from '@lockstep/reports/access-reports';
 import type { ServiceCheck } from '@lockstep/reports/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
-import { getHeader } from '../client.ts';
+import { getHeader, withHeaders } from '../client.ts';
 import { startChecks, startSequence } from '../model/oracle.ts';
 import { formatPolicy } from '../model/state.ts';
+import { sleep } from '../platform/virtual-time.ts';
 import { isAccepted } from '../script.ts';
 import { allowTeam, enableJobs, toRunsOn } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
-import type { World } from '../world.ts';
+import { requireOk, type World } from '../world.ts';
+
+const wantState = withHeaders({ 'x-lockstep-want-state': 'true' });
 
 export const workload: Workload = {
   setUp: async (world) => {
@@ -101,19 +104,30 @@ async function raceMove(world: World, random: SeededRandom, id: number): Promise
   check(found.sort().join() === keys.join(), 'lost-write');
 }
 
+/** Each writer adds its name to the object that it has read, on any node. The object must have each accepted name. */
 async function raceConditionalWrites(world: World, random: SeededRandom, id: number): Promise<void> {
-  const { call, read, write } = world;
   const check = startChecks(world, 'kv-change');
-  const path = `unversioned/${id}`;
-  let etag = '';
-  if (random.pick([true, false])) {
-    await write(path, { key: 'first' });
-    etag = getHeader(await read(path), 'ETag');
-  }
-  const keys = ['second', 'third'];
-  const accepted = await Promise.all(keys.map((key) => call('patch', path, { etag, data: { key } }).then(isAccepted)));
-  const { key } = (await read<{ key: string }>(path)).data;
-  check(keys.filter((_key, at) => accepted[at]).join() === key, 'lost-write');
+  const { path, field } = random.pick([
+    { path: `unversioned/${id}`, field: 'names' },
+    { path: `sys/policies/acl/raced-${id}`, field: 'policy' },
+  ]);
+  const readText = async (): Promise<{ readonly text: string; readonly token: string }> => {
+    const response = await world.call<Record<string, string>>('read', path, {}, wantState);
+    return { text: isAccepted(response) ? (response.data[field] ?? '') : '', token: getHeader(response, 'X-Lockstep-State') };
+  };
+  const append = async (name: string): Promise<boolean> => {
+    await sleep(random.between(0, random.pick([0, 5, 50])));
+    const { text, token } = await readText();
+    const body = { [field]: `${text}# ${name}\n` };
+    const response = await world.call('write', path, body, withHeaders({ 'x-lockstep-if-state': token }));
+    return response.code !== 'precondition-unmet' && requireOk(response, path).ok;
+  };
+  const names = ['first', 'second', 'third'];
+  const accepted = await Promise.all(names.map(append));
+  const { text } = await readText();
+  check(accepted.includes(true), 'false-conflict');
+  check(names.every((name, at) => text.includes(name) === accepted[at]), 'lost-update');
+  await world.remove(path);
 }
 
 async function leaveCopy(world: World, id: number): Promise<void> {

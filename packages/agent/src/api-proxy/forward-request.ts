@@ -31,7 +31,7 @@ export interface ProxyResponse {
  * Other headers could claim an address, a certificate or a console session. The relay sets the token and the namespace.
  */
 const requestHeaders =
-  /^(accept|content-(type|encoding)|if-(modified-since|none-match)|user-agent|x-vault-(index|mfa|policy-override|request|wrap-format|wrap-ttl))$/;
+  /^(accept|content-(type|encoding)|if-(modified-since|none-match)|user-agent|x-lockstep-(if|want)-state|x-vault-(index|mfa|policy-override|request|wrap-format|wrap-ttl))$/;
 const responseHeaders = /^(allow|cache-control|content-type|etag|last-modified|retry-after|x-(lockstep|vault)-.*)$/;
 
 /**

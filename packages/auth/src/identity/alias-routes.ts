@@ -14,6 +14,7 @@ import { listRecords } from './list-records.ts';
 import { diffExternalGroupMemberships } from './log-in-entity.ts';
 import { findAliasByName, readAlias, readEntity, readGroup } from './read-identity.ts';
 import { formatAlias } from './replies.ts';
+import { selectAliasState } from './compared-state.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const fields = {
@@ -201,6 +202,8 @@ function buildAliasRoutes(basePath: string, isOfGroup: boolean, form: FormHints)
         summary: 'Create or update an alias',
         fields,
         form: path === basePath ? undefined : form,
+        replacesObject: (call, { id, name, mount_accessor: mountAccessor }) =>
+          id !== '' || findAliasByName(call.state, { mountAccessor, name, isGroupAlias: isOfGroup }) !== undefined,
         handle: (call, input) => writeAlias(call, input, isOfGroup),
       }),
     ),
@@ -208,6 +211,7 @@ function buildAliasRoutes(basePath: string, isOfGroup: boolean, form: FormHints)
       operation: 'read',
       path: `${basePath}/id/:id`,
       summary: 'Read an alias',
+      comparedState: selectAliasState,
       fields: { id: fields.id },
       handle: (call, input) => {
         const alias = findAlias(call, input.id);

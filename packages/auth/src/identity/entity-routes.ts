@@ -16,6 +16,7 @@ import { findEntityByName, readEntity } from './read-identity.ts';
 import { buildEntityRemovals } from './remove-entities.ts';
 import { summarizeEntity, formatEntity } from './replies.ts';
 import { requireConfirmed } from './unconfirmed-logins.ts';
+import { selectEntityState } from './compared-state.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const name = caseInsensitiveField(textField({ description: 'Name of the entity', default: '', max: nameLengthMax }));
@@ -123,6 +124,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     restrictedBy: ['entity/id/:id', 'entity/name/:name'],
     summary: 'Create or update an entity',
     fields: { id, name, ...settings },
+    replacesObject: (call, fields) => fields.id !== '' || findEntityByName(call.state, fields.name) !== undefined,
     handle: writeEntity,
   }),
   route.reviewed({
@@ -147,6 +149,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     path: 'entity/name/:name',
     summary: 'Read an entity by name',
     fields: { name },
+    comparedState: selectEntityState,
     handle: (call, fields) => replyWithEntity(call, findEntityByName(call.state, fields.name)),
   }),
   route.reviewed({
@@ -154,6 +157,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     path: 'entity/id/:id',
     summary: 'Read an entity by ID',
     fields: { id },
+    comparedState: selectEntityState,
     handle: (call, fields) => replyWithEntity(call, readEntity(call.state, fields.id)),
   }),
   route.reviewed({

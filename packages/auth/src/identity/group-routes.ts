@@ -23,6 +23,7 @@ import {
   tooManyGroups,
 } from './read-identity.ts';
 import { summarizeGroup, formatGroup, listMemberIds, selectMembers, getMemberKind } from './replies.ts';
+import { selectGroupState } from './compared-state.ts';
 
 /** Maximum total memberships of the members that one request adds or removes. Apply rewrites each member's list. */
 const rewrittenMembershipsMax = 131_072;
@@ -204,7 +205,13 @@ export const groupRoutes: readonly Route<IdentityFact>[] = [
       form: { hidden: true },
     },
   ].map((names) =>
-    route.reviewed({ operation: 'write', ...names, fields: { id, name, ...settings }, handle: writeGroup }),
+    route.reviewed({
+      operation: 'write',
+      ...names,
+      fields: { id, name, ...settings },
+      replacesObject: (call, fields) => fields.id !== '' || findGroupByName(call.state, fields.name) !== undefined,
+      handle: writeGroup,
+    }),
   ),
   route.reviewed({
     operation: 'write',
@@ -227,6 +234,7 @@ export const groupRoutes: readonly Route<IdentityFact>[] = [
     operation: 'read',
     path: 'group/name/:name',
     summary: 'Read a group by name',
+    comparedState: selectGroupState,
     fields: { name },
     handle: async (call, fields) => await replyWithGroup(call, findGroupByName(call.state, fields.name)),
   }),
@@ -234,6 +242,7 @@ export const groupRoutes: readonly Route<IdentityFact>[] = [
     operation: 'read',
     path: 'group/id/:id',
     summary: 'Read a group by ID',
+    comparedState: selectGroupState,
     fields: { id },
     handle: async (call, fields) => await replyWithGroup(call, readGroup(call.state, fields.id)),
   }),

@@ -12,6 +12,7 @@ import {
   readEntity,
   readGroup,
 } from './read-identity.ts';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 
 const formatRfc3339 = (ms: number): string => new Date(ms).toISOString();
 const formatMetadata = (pairs: readonly Pair[]): JsonObject | null =>
@@ -108,9 +109,13 @@ export function selectMembers(call: Call, ids: readonly string[], kind: MemberKi
 }
 
 export async function formatGroup(call: Call, group: Group): Promise<JsonObject> {
-  const members = await listMemberIds(call, group);
-  const entityIds = await selectMembers(call, members, 'entity');
-  const groupIds = await selectMembers(call, members, 'group');
+  const untracked = {
+    ...call,
+    state: ignoreConflicts(call.state, "a write of a group's members also writes the group"),
+  };
+  const members = await listMemberIds(untracked, group);
+  const entityIds = await selectMembers(untracked, members, 'entity');
+  const groupIds = await selectMembers(untracked, members, 'group');
   const alias = group.aliasId === '' ? undefined : readAlias(call.state, group.aliasId);
   return {
     id: group.id,

@@ -91,6 +91,7 @@ const lookupRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
     route.harmless({
       operation,
       path: 'lookup-self',
+      comparedState: 'none',
       findSubject: () => ({ kind: 'token', value: '' }),
       summary: "Look up the caller's token",
       fields: {},
@@ -102,6 +103,7 @@ const lookupRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
     route.harmless({
       operation,
       path: 'lookup',
+      comparedState: 'none',
       summary: 'Look up a token',
       lockExemption: 'revocation',
       fields: { token },

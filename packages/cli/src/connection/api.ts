@@ -7,6 +7,7 @@ import type { HttpRequest, HttpRequestResult } from '@lockstep/client/http-excha
 import type { subscribeToEvents, SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
 import { getObjectField, parseExactJson } from '@lockstep/contract/json';
+import { isReadOperation } from '@lockstep/contract/operation';
 import { policyWarningPrefixes } from '@lockstep/contract/policy-name';
 import { standbyWarningPrefix } from '@lockstep/contract/standby-rules';
 import {
@@ -77,6 +78,11 @@ export interface ApiClient {
   readonly toApiPath: (path: string) => string;
   /** Returns a client for requests whose responses the command itself needs. They are never wrapped or previewed. */
   readonly forLookup: () => ApiClient;
+  /**
+   * Returns a client whose changes fail with the subcode `stale` if the result of its last read has changed. Vault
+   * returns no state token, so a change of its data has no precondition.
+   */
+  readonly withPreconditions: () => ApiClient;
   /** Returns a client for the same node that uses another token. */
   readonly withToken: (token: string | undefined) => ApiClient;
   /** Returns a client with another time limit for each request. */
@@ -112,6 +118,7 @@ export function createApiClient(settings: ClientSettings): ApiClient {
     withExactPaths: () => apiFor({ ...current, hasExactPaths: true }),
     toApiPath: (path) => toApiPath(current, path),
     forLookup: () => apiFor({ ...current, wrapTtl: undefined, preview: undefined, isLookup: true }),
+    withPreconditions: () => apiFor({ ...current, lastRead: { stateToken: '' } }),
     withToken: (token) =>
       apiFor({ ...current, token, tokenSource: { kind: token === undefined ? 'none' : 'command' } }),
     withTimeout: (timeoutMs) => apiFor({ ...current, timeoutMs }),
@@ -155,7 +162,7 @@ async function call(
   const request = {
     method: methods[operation],
     target,
-    headers: buildHeaders(settings, operation),
+    headers: { ...buildHeaders(settings, operation), ...buildStateHeader(settings, operation) },
     body: takesBody ? JSON.stringify(data) : undefined,
   };
   if (settings.preview !== undefined) {
@@ -167,6 +174,8 @@ async function call(
   for (let retriesLeft = settings.rateLimitRetriesMax ?? 0; ; retriesLeft--) {
     const { result, settings: used } = await sendWithFailover(nodes, settings, apiPath, request);
     const response = requireResponse(result, { settings: used, takesBody });
+    if (settings.lastRead !== undefined && isReadOperation(operation))
+      settings.lastRead.stateToken = getHeader(response, 'x-lockstep-state');
     if (retriesLeft === 0 || getHeader(response, 'x-lockstep-subcode') !== 'rate-limit-quota')
       return parseResponse({ method: request.method, target, settings: used }, response);
     await setTimeout(1000);
@@ -273,6 +282,12 @@ function buildHeaders(settings: ClientSettings, operation: Operation): { [name: 
   };
 }
 
+function buildStateHeader({ lastRead }: ClientSettings, operation: Operation): { readonly [name: string]: string } {
+  if (lastRead === undefined) return {};
+  if (isReadOperation(operation)) return { 'X-Lockstep-Want-State': 'true' };
+  return lastRead.stateToken === '' ? {} : { 'X-Lockstep-If-State': lastRead.stateToken };
+}
+
 function buildTokenHeader(settings: ClientSettings): { readonly [name: string]: string } {
   const token = settings.token?.trim();
   if (token === undefined) return {};
@@ -343,7 +358,6 @@ function parseResponse(
     wrapInfo: isEnveloped ? getObjectField(body, 'wrap_info') : undefined,
     warnings: isEnveloped ? warnings.filter((warning) => !isAlwaysShown(warning)) : [],
     raw: isJson || text === '' ? undefined : text,
-    etag: result.headers.etag,
   };
 }
 

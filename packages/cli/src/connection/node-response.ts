@@ -12,6 +12,4 @@ export interface NodeResponse {
   readonly wrapInfo: JsonObject | undefined;
   readonly warnings: readonly string[];
   readonly raw: string | undefined;
-  /** The `ETag` header, which identifies the content of a KV secret. */
-  readonly etag?: string | undefined;
 }

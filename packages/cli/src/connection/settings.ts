@@ -39,6 +39,8 @@ export interface ClientSettings {
   readonly isPinned?: boolean;
   /** True if the command itself needs the responses. Any node may then answer a path such as `sys/health`. */
   readonly isLookup?: boolean;
+  /** Set by `withPreconditions`. The token is empty unless the client's last read has returned one. */
+  readonly lastRead?: { stateToken: string };
   /** True if paths come from the cluster, a cluster file or a `kv` command, in which `v1/` is the path of a mount. */
   readonly hasExactPaths?: boolean;
   /** The name of the context in use. */

@@ -24,6 +24,7 @@ import { getTurnKey, createRootOnlyError, type MaybeScopedRequest, rootScope } f
 import { parseWrapTtl } from '../request/credentials/wrapping-token.ts';
 import { chargeNodeRequest, mayBeNamespacedNodeRequest, resolveNodeRequestScope } from './routes/scope-node-request.ts';
 import { warnUnlessReplicated } from '../request/standby/await-standby.ts';
+import { rejectPreconditions } from '../request/preconditions/precondition-headers.ts';
 
 /** Maximum number of requests logged per second at debug level, so that clients cannot flood the log. */
 const requestsLoggedPerSecondMax = 100;
@@ -203,6 +204,7 @@ async function handleNodeRequest(
   // As in OpenBao, public routes ignore the header. The others can return key shares, which must not leave unwrapped.
   if (route.access !== 'public' && parseWrapTtl(request) !== undefined)
     throw new LockstepError('invalid-input', 'the response of this path cannot be wrapped; omit X-Vault-Wrap-TTL');
+  rejectPreconditions(request, 'each node serves its path by itself');
   if (request.rawBody !== undefined) throw new LockstepError('unsupported-media-type', 'this path takes JSON');
   const { values, unknown } = parseFields(route.fields, request.data, parameters);
   if (route.rejectsUnknownFields === true) requireKnownFields(route.fields, unknown);

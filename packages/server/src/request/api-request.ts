@@ -85,7 +85,14 @@ export interface ApiRequest {
 
 /** A transport-independent response. Each listener converts it to its wire format. */
 export type ApiResponse =
-  | { readonly kind: 'reply'; readonly reply: Reply; readonly requestId: string; readonly sessionCookie?: string }
+  | {
+      readonly kind: 'reply';
+      readonly reply: Reply;
+      readonly requestId: string;
+      readonly sessionCookie?: string;
+      /** The value of `X-Lockstep-State`. */
+      readonly stateToken?: string;
+    }
   /**
    * A status and a body without an envelope, as for `sys/health`, `sys/seal-status`, `sys/init`, `sys/unseal` and
    * `sys/leader`.
@@ -114,6 +121,8 @@ export type ApiResponse =
       readonly field?: string;
       readonly subcode?: ErrorSubcode;
       readonly retryAfterSeconds?: number;
+      /** The value of `X-Lockstep-State`, for an absent object. */
+      readonly stateToken?: string;
     };
 
 /** A response that is not streamed. */

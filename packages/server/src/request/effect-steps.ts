@@ -64,10 +64,11 @@ export async function runEffectSteps(
     // A result such as a new access key exists only here, so it must not time out behind other writes.
     const options = { allowedWhenDiskFull: true, skipsProposalWindow: true };
     const results = await runtime.recordFacts(
-      { facts, expects, decidedMs: context.call.now },
+      { facts, expects: [...expects, ...(context.progress?.preconditions ?? [])], decidedMs: context.call.now },
       context.deadline,
       options,
     );
+    if (facts.length > 0) context.progress?.notePreconditionsMet();
     runtime.deferredResponses.markCommitted(context.reads);
     if (decision.refusal !== undefined) throw decision.refusal;
     reply = typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;

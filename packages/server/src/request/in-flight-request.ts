@@ -11,6 +11,7 @@ import { type LeadershipConfirmer, Prerequisites } from './prerequisites.ts';
 import { WriteProgress } from './progress.ts';
 import type { Resolution } from './resolution.ts';
 import type { ScopedRequest } from './scope.ts';
+import { hasPreconditions, wantsStateToken } from './preconditions/precondition-headers.ts';
 
 /**
  * The state of a request that outlasts one attempt. A request makes another attempt if the first one conflicts with
@@ -29,6 +30,12 @@ export class InFlightRequest {
   firstIdempotencyVersion: number | undefined;
   /** True once the request has counted toward its rate limit quotas. */
   isCharged = false;
+  /** True if the request has preconditions. */
+  readonly isConditional: boolean;
+  /** True if the request is a read that asks for a state token. */
+  readonly wantsStateToken: boolean;
+  /** The token for the result of that read, if it can be a precondition. */
+  stateToken: string | undefined;
   #resolved: ResolvedRequest | undefined;
   #admitted: AdmittedRequest | undefined;
   #isAttemptAdmitted = false;
@@ -42,6 +49,8 @@ export class InFlightRequest {
     measured: RequestMeasurements,
   ) {
     this.received = received;
+    this.isConditional = hasPreconditions(received);
+    this.wantsStateToken = wantsStateToken(received);
     this.deadline = getRequestDeadline(received, performance.now());
     this.prerequisites = new Prerequisites(runtime, this.deadline);
     this.retrier = new ConflictRetrier(runtime.conflicts);
@@ -87,6 +96,7 @@ export class InFlightRequest {
   noteResolved(resolved: ResolvedRequest): void {
     this.#resolved = resolved;
     this.#isAttemptAdmitted = false;
+    this.stateToken = undefined;
   }
 
   noteAdmitted(admitted: AdmittedRequest): void {

@@ -1,5 +1,6 @@
 import { errorTable, type ErrorCode, isClientError, LockstepError } from '@lockstep/contract/errors';
 import { isReadOperation } from '@lockstep/contract/operation';
+import type { TransactionExpectation } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
 
 /**
@@ -24,6 +25,27 @@ export type WriteStage = 'nothing' | 'partial' | 'applied';
  */
 export class WriteProgress {
   #stage: WriteStage = 'nothing';
+  #preconditions: readonly TransactionExpectation[] | undefined;
+  #hasMetPreconditions = false;
+
+  /** The expectations of a conditional write, until its first change is applied. Each transaction must have them. */
+  get preconditions(): readonly TransactionExpectation[] | undefined {
+    return this.#preconditions;
+  }
+
+  /** True once a conditional write has made a change. Another check would find that change, and fail. */
+  get hasMetPreconditions(): boolean {
+    return this.#hasMetPreconditions;
+  }
+
+  notePreconditions(expects: readonly TransactionExpectation[]): void {
+    this.#preconditions = expects;
+  }
+
+  notePreconditionsMet(): void {
+    this.#preconditions = undefined;
+    this.#hasMetPreconditions = true;
+  }
 
   /** True if the request cannot run again as if it had changed nothing. */
   get hasWritten(): boolean {

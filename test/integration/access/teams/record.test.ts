@@ -84,7 +84,9 @@ test('lets only a lead change a team, and only sudo create or delete one', async
     expect(await session.status('POST', 'sys/teams/other', { body: {} })).toBe(403);
     expect(await session.status('DELETE', 'sys/teams/shop')).toBe(403);
   }
-  await expect(lead.write('sys/teams/shop', { cas: 7 })).rejects.toThrow('does not have version 7');
+  await expect(lead.with({ headers: { 'If-None-Match': '*' } }).write('sys/teams/shop', {})).rejects.toThrow(
+    'already exists',
+  );
 });
 
 test('refuses every write of a derived object, even with a root token', async () => {

@@ -53,6 +53,7 @@ export function createMethodRoutes(runtime: MfaEngineRuntime): readonly Route<Id
       path: 'mfa/method/totp',
       summary: 'Create a TOTP method, or update the one with this name',
       fields: totpMethodFields,
+      replacesObject: (call, input) => findMethodByName(runtime.readConfigs(call), input.method_name) !== undefined,
       handle: (call, input) => writeMethod(call, runtime.readConfigs(call), { ...input, method_id: '' }),
     }),
     route.reviewed({
@@ -139,11 +140,14 @@ function createUnsupportedTypeRoutes(type: string): readonly Route<IdentityFact>
 /** Creates or replaces a method. As in Vault, an omitted setting returns to its default, but the name is kept. */
 function writeMethod(call: Call, configs: MfaConfigChain, input: MethodInput): Decision<IdentityFact> {
   const { method_id: id, method_name: name } = input;
-  const before =
-    id === '' ? configs[0].methods.find((method) => name !== '' && method.name === name) : findMfaMethod(configs, id);
+  const before = id === '' ? findMethodByName(configs, name) : findMfaMethod(configs, id);
   if (id !== '' && before === undefined) throw new LockstepError('not-found', `MFA method "${id}" does not exist`);
   const method = { ...buildMethod(before?.id ?? generateUuid(call.random), input), name: name || (before?.name ?? '') };
   return { ...storeMethod(configs, method), reply: id === '' ? { data: { method_id: method.id } } : {} };
+}
+
+function findMethodByName([own]: MfaConfigChain, name: string): MfaMethod | undefined {
+  return own.methods.find((method) => name !== '' && method.name === name);
 }
 
 function buildMethod(id: string, input: MethodInput): MfaMethod {

@@ -45,12 +45,13 @@ async function createTeam(
   const { format, terminal } = session;
   const api = session.api.forLookup();
   // The questions and the login come before the team, so that a refused password leaves nothing to undo.
-  if ((await readIfExists(api, getTeamPath(name))) !== undefined)
+  const conditional = api.withPreconditions();
+  if ((await readIfExists(conditional, getTeamPath(name))) !== undefined)
     throw createLocalError(`team "${name}" already exists`, 'Choose another name.');
   const founder = await askForFounder(session, pairs, options.lead);
   await enableServiceMounts(api, options.trustDomain);
   if (founder !== undefined) await createFounderLogin(api, founder);
-  const team = decodeReport<Team>(await api.call('write', getTeamPath(name), { cas: 0 }));
+  const team = decodeReport<Team>(await conditional.call('write', getTeamPath(name)));
   const appointment = founder && (await appointFounder(session, name, founder));
   if (format === 'json') return terminal.print(formatJson(team));
   const names = Object.entries(team.environments).map(([one, { open }]) =>

@@ -62,8 +62,10 @@ export function buildSetCommand(connect: SessionFactory): Command {
 }
 
 async function repairTeam({ api, format, terminal }: CommandSession, name: string): Promise<void> {
-  const { version } = decodeReport<Team>(await api.forLookup().call('read', getTeamPath(name)));
-  const { data } = await api.forLookup().call('write', getTeamPath(name), { cas: version });
+  // A write would create a team that does not exist.
+  const conditional = api.forLookup().withPreconditions();
+  await conditional.call('read', getTeamPath(name));
+  const { data } = await conditional.call('write', getTeamPath(name));
   terminal.print(format === 'json' ? formatJson(data) : `Success! The objects of ${name} are up to date.\n`);
 }
 
@@ -75,7 +77,8 @@ async function setEnvironment(
 ): Promise<void> {
   const { format, terminal } = session;
   const api = session.api.forLookup();
-  const before = decodeReport<Team>(await api.call('read', getTeamPath(team)));
+  const conditional = api.withPreconditions();
+  const before = decodeReport<Team>(await conditional.call('read', getTeamPath(team)));
   const environments = new Map(Object.entries(before.environments));
   const old = environments.get(environment);
   if (old === undefined && options.add !== true)
@@ -91,10 +94,7 @@ async function setEnvironment(
     settings === undefined
       ? [...environments].filter(([name]) => name !== environment)
       : [...environments, [environment, settings] as const];
-  const { data } = await api.call('write', getTeamPath(team), {
-    environments: Object.fromEntries(changed),
-    cas: before.version,
-  });
+  const { data } = await conditional.call('write', getTeamPath(team), { environments: Object.fromEntries(changed) });
 
   const name = getTeamGroupName(team, environment);
   if (format === 'json') terminal.print(formatJson(data));

@@ -38,7 +38,7 @@ type StoredVersion = ReferringSecret & { readonly version: number };
 
 /** Copies fields, and prints what it did. It writes no version if the target has them already. */
 export async function copyFields(session: CommandSession, paths: CopyPaths, options: FieldCopyOptions): Promise<void> {
-  const { api, terminal, settings } = session;
+  const { terminal, settings } = session;
   // The preview would show the stored values, and omit the reads.
   if (settings.preview !== undefined)
     throw createLocalError('--field sends several requests, so it cannot be previewed');
@@ -52,7 +52,8 @@ export async function copyFields(session: CommandSession, paths: CopyPaths, opti
   const from = await readVersion(session, source, options.version, options);
   if (from === undefined) throw createUnavailableError('does not exist', source, options.version, options);
   const copied = selectFields(from, names, source);
-  const before = (await readVersion(session, target, undefined, options)) ?? { fields: {}, references: {}, version: 0 };
+  const api = session.api.withPreconditions();
+  const before = (await readVersion({ api }, target, undefined, options)) ?? { fields: {}, references: {}, version: 0 };
   if ((options.cas ?? before.version) !== before.version)
     throw new CliError(remoteErrorExitCode, `check-and-set failed, because the newest version is ${before.version}`);
   const after = resolveStaleCopies(before.fields, replaceFields(before, copied), options);
@@ -93,7 +94,7 @@ export async function copyFields(session: CommandSession, paths: CopyPaths, opti
 
 /** Returns undefined if the secret or the version does not exist. */
 async function readVersion(
-  { api }: CommandSession,
+  { api }: Pick<CommandSession, 'api'>,
   location: KvLocation,
   version: number | undefined,
   options: GlobalOptions,

@@ -351,4 +351,24 @@ describe('kv edit', () => {
     expect(err).toContain('someone has written version 2 meanwhile (changed B)');
     expect(await readFields('raced')).toEqual({ A: '2', B: '2' });
   });
+
+  test.each([
+    ['replaced the secret meanwhile (changed KEY)', 'metadata', { KEY: 'rotated' }],
+    ['deleted the secret meanwhile', 'metadata', undefined],
+    ['deleted the secret meanwhile', 'data', undefined],
+  ])('restores no old value after someone has %s, at %s', async (message, folder, replacement) => {
+    await root.send('DELETE', 'secret/metadata/leaked');
+    await writeFields('leaked', { KEY: 'leaked', PORT: '1' });
+    const script = `echo >> $log; case $(($(wc -l < $log))) in 1) ${replace('s/PORT=1/PORT=2/')}; echo typo >> "$1";; 2) ${replace('/typo/d')};; esac`;
+    let questions = 0;
+    const prompt = async (): Promise<string> => {
+      if (++questions > 1) return 'yes';
+      await root.send('DELETE', `secret/${folder}/leaked`);
+      if (replacement !== undefined) await writeFields('leaked', { ...replacement, PORT: '1' });
+      return 'yes';
+    };
+    const { code, err } = await edit('leaked', script, { prompt });
+    expect([code, questions, err]).toEqual([0, 2, expect.stringContaining(`someone has ${message}`)]);
+    expect(await readFields('leaked')).toEqual({ ...replacement, PORT: '2' });
+  });
 });

@@ -12,6 +12,7 @@ import { formatAssignment } from '@lockstep/service/delivery/shell-syntax';
 import { ExpansionError, formatEnvTemplate, parseEditedEnvFile } from '@lockstep/service/env-file/parse';
 import { listChangedFields, mergeEdit } from '@lockstep/service/field-changes';
 import type { Command } from 'commander';
+import type { ApiClient } from '../../connection/api.ts';
 import type { NodeResponse } from '../../connection/node-response.ts';
 import type { CommandSession, SessionFactory } from '../../program/command.ts';
 import { editText } from './editor.ts';
@@ -45,6 +46,9 @@ interface Draft {
   readonly text: string;
   /** Version 0 has no fields, and stands for a secret that does not exist. `fields` has the editable form. */
   readonly base: {
+    /** The client that has read this version. Its write fails if the secret has changed in any way. */
+    readonly api: ApiClient;
+    readonly state: 'absent' | 'deleted' | 'live';
     readonly version: number;
     readonly fields: JsonObject;
     readonly values: JsonObject;
@@ -70,6 +74,12 @@ export function buildKvEditCommand(connect: SessionFactory): Command {
       const location = await resolveKvLocation(session, path, options);
       requireKvV2(location);
       const base = await readBase(session, location);
+      if (base.state === 'deleted')
+        throw new CliError(
+          remoteErrorExitCode,
+          `the newest version of ${location.path('')} is deleted`,
+          'lockstep kv history shows the versions. Restore one with lockstep kv undelete or lockstep kv rollback.',
+        );
       await editUntilSaved(session, location, createDraft(base, base.fields, options), options);
     });
 }
@@ -151,7 +161,7 @@ interface Edit {
   readonly options: EditOptions;
 }
 
-/** @throws {ConflictError} If the secret has a newer version than the draft's. */
+/** @throws {ConflictError} If the secret has changed since the draft's version was read. */
 async function write(session: CommandSession, location: KvLocation, edit: Edit): Promise<NodeResponse> {
   const { draft, secret, options } = edit;
   const body = {
@@ -159,15 +169,18 @@ async function write(session: CommandSession, location: KvLocation, edit: Edit):
     ...formatWriteOptions({ ...options, cas: draft.base.version }),
   };
   try {
-    return await session.api.forLookup().call('write', location.path('data'), body);
+    return await draft.base.api.call('write', location.path('data'), body);
   } catch (error) {
-    if (!(error instanceof CliError) || error.status !== 400) throw error;
+    if (!(error instanceof CliError)) throw error;
+    if (error.subcode === 'stale') throw new ConflictError(await readBase(session, location), edit);
+    if (error.status !== 400) throw error;
+    // Vault checks only the version number.
     const latest = await readBase(session, location);
     throw latest.version === draft.base.version ? error : new ConflictError(latest, edit);
   }
 }
 
-/** Someone else has written a version while the editor was open. */
+/** Someone else has changed the secret while the editor was open. */
 class ConflictError extends CliError {
   /** The newest version, with the user's changes. */
   readonly merged: Draft;
@@ -176,26 +189,35 @@ class ConflictError extends CliError {
 
   constructor(latest: Draft['base'], { draft, fields, options }: Edit) {
     const merge = mergeEdit(draft.base.fields, fields, latest.fields);
-    const theirs = describeFieldChanges(compareFields(draft.base.fields, latest.fields)) || 'no field changed';
-    const message = `nothing was saved, because someone has written version ${latest.version} meanwhile (${theirs})`;
-    super(remoteErrorExitCode, message, 'Run the command again to edit that version.');
+    const message = `nothing was saved, because someone has ${describeConflict(draft.base, latest)}`;
+    super(
+      remoteErrorExitCode,
+      message,
+      latest.state === 'live' ? 'Run the command again to edit that version.' : undefined,
+    );
     this.merged = createDraft(latest, merge.fields, options);
     const replaced =
       merge.conflicts.length === 0 ? '' : `, except that yours replace theirs in ${merge.conflicts.join(', ')}`;
-    this.summary = `${message}\nThe editor will show both sets of changes${replaced}.`;
+    const shown = latest.state === 'live' ? `both sets of changes${replaced}` : 'only the fields that you have changed';
+    this.summary = `${message}\nThe editor will show ${shown}.`;
   }
 }
 
-async function readBase({ api }: CommandSession, location: KvLocation): Promise<Draft['base']> {
+function describeConflict(before: Draft['base'], latest: Draft['base']): string {
+  if (latest.state !== 'live') return 'deleted the secret meanwhile';
+  const changes = describeFieldChanges(compareFields(before.fields, latest.fields));
+  if (latest.version > before.version)
+    return `written version ${latest.version} meanwhile (${changes || 'no field changed'})`;
+  return changes === '' ? 'changed its metadata meanwhile' : `replaced the secret meanwhile (${changes})`;
+}
+
+async function readBase(session: CommandSession, location: KvLocation): Promise<Draft['base']> {
+  const api = session.api.forLookup().withPreconditions();
   const found = await readVersionWithReferences(api, location);
-  const { version, fields, references } = found ?? { version: 0, fields: {}, references: {} };
-  if (fields !== undefined)
-    return { version, fields: toEditableSecret({ fields, references }), values: fields, references };
-  throw new CliError(
-    remoteErrorExitCode,
-    `the newest version of ${location.path('')} is deleted`,
-    'lockstep kv history shows the versions. Restore one with lockstep kv undelete or lockstep kv rollback.',
-  );
+  const { version = 0, fields: values = {}, references = {} } = found ?? {};
+  const stored = found?.fields === undefined ? 'deleted' : 'live';
+  const state = found === undefined ? 'absent' : stored;
+  return { api, state, version, fields: toEditableSecret({ fields: values, references }), values, references };
 }
 
 function createDraft(base: Draft['base'], fields: JsonObject, { json }: EditOptions): Draft {

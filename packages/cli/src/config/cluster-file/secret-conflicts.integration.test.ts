@@ -39,13 +39,6 @@ test.each(['shared', 'plain'])(
   },
 );
 
-test.each([403, 405])('writes a version 1 secret to a server that refuses a patch with %d', async (status) => {
-  await using proxy = await cluster.startProxy(({ method }) => (method === 'PATCH' ? status : undefined));
-  const file = { secrets: { [`plain/refused-${status}`]: { a: '1' } } };
-  expect(await cluster.lockstep(`apply --yes --address ${proxy.address}`, file)).toMatchObject({ code: 0 });
-  expect(await root.read(`plain/refused-${status}`, 'data')).toEqual({ a: '1' });
-});
-
 test('a conditional write of version 1 needs what a write needs, and obeys its constraints', async () => {
   const rule = { capabilities: ['create', 'read', 'update'], denied_parameters: { admin: [] } };
   const path = {
@@ -59,16 +52,13 @@ test('a conditional write of version 1 needs what a write needs, and obeys its c
     expect(await cluster.lockstep('apply --yes', { secrets: { 'plain/team/a': { a } } }, token)).toMatchObject({
       code: 0,
     });
-  const headers = { 'Content-Type': 'application/merge-patch+json' };
-  const patch = async (name: string, body: JsonObject) =>
-    (await cluster.node.call('PATCH', `plain/${name}`, { token, headers, body })).status;
-  expect(await patch('team/b', { etag: '', data: { admin: 'yes' } })).toBe(403);
-  expect(await patch('p', { etag: '', data: { a: '1' } })).toBe(403);
-  expect(await patch('new/a', { etag: '', data: { a: '1' } })).toBe(204);
-  expect(await patch('new/a', { etag: '', data: { a: '2' } })).toBe(403);
-  expect(await patch('team/a', { etag: '', data: { a: '3' } })).toBe(400);
-  // Vault has no patch in version 1.
-  expect(await patch('team/a', { a: '3' })).toBe(405);
+  const create = async (name: string, body: JsonObject) =>
+    (await cluster.node.call('POST', `plain/${name}`, { token, headers: { 'If-None-Match': '*' }, body })).status;
+  expect(await create('team/b', { admin: 'yes' })).toBe(403);
+  expect(await create('p', { a: '1' })).toBe(403);
+  expect(await create('new/a', { a: '1' })).toBe(204);
+  expect(await create('new/a', { a: '2' })).toBe(403);
+  expect(await create('team/a', { a: '3' })).toBe(412);
   expect(await root.read('plain/team/a', 'data')).toEqual({ a: '2' });
 });
 

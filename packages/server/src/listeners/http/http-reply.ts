@@ -42,7 +42,7 @@ export function buildReply(
 
 /** Converts a response to Vault's HTTP format. */
 export function toHttpReply(operation: Operation, path: string, response: UnaryResponse): HttpReply {
-  const plain = buildDefaultReply(operation, path, response);
+  const plain = addStateHeader(buildDefaultReply(operation, path, response), response);
   const overrides = response.kind === 'reply' ? response.reply.http : undefined;
   if (overrides === undefined) return plain;
   return {
@@ -50,6 +50,11 @@ export function toHttpReply(operation: Operation, path: string, response: UnaryR
     status: overrides.status,
     headers: [...plain.headers, ...Object.entries(overrides.headers).flat()],
   };
+}
+
+function addStateHeader(reply: HttpReply, response: UnaryResponse): HttpReply {
+  if (response.kind === 'flat' || response.stateToken === undefined) return reply;
+  return { ...reply, headers: [...reply.headers, 'X-Lockstep-State', response.stateToken] };
 }
 
 function buildDefaultReply(operation: Operation, path: string, response: UnaryResponse): HttpReply {

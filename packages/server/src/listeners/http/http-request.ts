@@ -26,6 +26,9 @@ export const requestTargetBytesMax: number = 8 * 1024;
 /** Client certificate chains, cached by socket. Reading a long chain is as slow as the TLS handshake. */
 const chains = new WeakMap<Socket, readonly Uint8Array[]>();
 
+/** Shared, because every request asks for several headers that it lacks. */
+const noValues: readonly string[] = [];
+
 /** The parsed request line and headers. */
 export interface RequestHead {
   /** The properties of the `ApiRequest` that are known before the body is read. */
@@ -274,7 +277,7 @@ function checkContentType(operation: Operation, header: string | undefined): boo
 
 /** Returns the values of a header. Node builds `headersDistinct` on first use, which most requests can avoid. */
 export function getHeaderValues(request: IncomingMessage, name: string): readonly string[] {
-  return Object.hasOwn(request.headers, name) ? (request.headersDistinct[name] ?? []) : [];
+  return Object.hasOwn(request.headers, name) ? (request.headersDistinct[name] ?? []) : noValues;
 }
 
 function header(request: IncomingMessage, name: string): string | undefined {

@@ -8,16 +8,20 @@ import type { MountRouter, TokenVerifier } from '../../request/runtime-interface
 import { isMigrating, isWorkerRoute } from '../../request/routing/local-routes.ts';
 import { findMountedEngine } from '../../request/routing/resolve-mount.ts';
 import type { Resolution } from '../../request/resolution.ts';
+import { hasPreconditions } from '../../request/preconditions/precondition-headers.ts';
 
 /** Returns whether a request may run in a worker. All other requests are relayed to the main thread. */
 export function canRunInWorker(
   runtime: TokenVerifier & MountRouter,
-  { token }: ApiRequest,
+  request: ApiRequest,
   resolution: Resolution,
   nowMs: number,
 ): boolean {
   if (resolution.kind !== 'route') return false;
   const { mount, route } = resolution;
+  const { token } = request;
+  // A precondition can name the read of any engine.
+  if (hasPreconditions(request)) return false;
   if (!isWorkerRoute(mount.engine, route) || (token === undefined && !route.isPublic)) return false;
   if (isMigrating(runtime)) return false;
   const isRenewal = mount.engine === runtime.tokenEngine && route.path === 'renew-self';

@@ -121,7 +121,12 @@ function createWorkerFeatures(runtime: Runtime, main: MainThreadClient): Runtime
     forward: requireMainThread,
     areHostsReconnecting: requireMainThread,
     retireLogins: requireMainThread,
-    externalTokens: { getResolvedToken: () => undefined, find: requireMainThread, wasValid: requireMainThread },
+    externalTokens: {
+      getResolvedToken: () => undefined,
+      shareResolvedToken: requireMainThread,
+      find: requireMainThread,
+      wasValid: requireMainThread,
+    },
     wrap: (context, reply) =>
       wrapReplyIfRequested(runtime, context, formatLegacyUnwrapReply(context.request, context.admitted.token, reply)),
     attachSessionCookie: (context, reply) => attachSessionCookie(runtime, context, reply),

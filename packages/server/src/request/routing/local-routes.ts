@@ -4,6 +4,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../api-request.ts';
 import type { Resolution } from '../resolution.ts';
 import type { MountRouter } from '../runtime-interfaces.ts';
+import { hasPreconditions } from '../preconditions/precondition-headers.ts';
 
 /**
  * Reports whether a request's handler may run before its `Prerequisites` are met. Such a handler uses neither the
@@ -12,13 +13,15 @@ import type { MountRouter } from '../runtime-interfaces.ts';
  */
 export function mayStartEarly(
   runtime: Pick<MountRouter, 'state' | 'features'>,
-  { wrapTtl, isProbe }: Pick<ApiRequest, 'wrapTtl' | 'isProbe'>,
+  request: Pick<ApiRequest, 'wrapTtl' | 'isProbe' | 'operation' | 'headerValues'>,
   resolution: Resolution,
 ): boolean {
   // A handler that blocks or ends a worker would keep its request line from reaching the main thread.
   if (runtime.features.worker !== undefined) return false;
   // Wrapping stores the reply in a transaction of its own.
-  if (resolution.kind !== 'route' || wrapTtl !== undefined || isProbe === true) return false;
+  if (resolution.kind !== 'route' || request.wrapTtl !== undefined || request.isProbe === true) return false;
+  // A precondition can name the read of any engine.
+  if (hasPreconditions(request)) return false;
   const { engine } = resolution.mount;
   if (!isWorkerRoute(engine, resolution.route)) return false;
   if (resolution.route.isPublic && engine.workerSafeLogin?.mainThreadTasks.length !== 0) return false;

@@ -140,6 +140,7 @@ export class Runtime implements Authorizer, EngineRunner {
   readonly scheduler: TurnScheduler;
   readonly tokens: TokenEngineRuntime;
   readonly sessionEncryptor: ClientHeldValueEncryptor;
+  readonly stateTokenEncryptor: ClientHeldValueEncryptor;
   readonly tokenEngine: Engine;
   readonly #options: RuntimeOptions;
   readonly #outbound: OutboundAccess;
@@ -169,6 +170,7 @@ export class Runtime implements Authorizer, EngineRunner {
     this.serviceDenials = options.serviceDenials ?? new ServiceDenialLog();
     this.tokens = createTokenEngineRuntime(this, options.sealController);
     this.sessionEncryptor = new ClientHeldValueEncryptor(options.sealController, 'session');
+    this.stateTokenEncryptor = new ClientHeldValueEncryptor(options.sealController, 'precondition');
     this.tokenEngine = createTokenEngine(this.tokens);
     this.#options = options;
     this.#outbound = new OutboundAccess({
@@ -346,9 +348,15 @@ export class Runtime implements Authorizer, EngineRunner {
   ): Promise<readonly FactApplyResult[]> {
     if (changes.facts.length === 0) return [];
     const { restoredIndex } = this;
-    const transaction = encodeTransaction({ ...changes, idempotency: undefined, restoredIndex });
+    // A handler or an effect can make the first change of a conditional write.
+    const progress = this.#tracking.getStore()?.request?.progress;
+    const expects = [...changes.expects, ...(progress?.preconditions ?? [])];
+    const transaction = encodeTransaction({ ...changes, expects, idempotency: undefined, restoredIndex });
     const recorded = await this.record(transaction, deadline, options);
-    if (recorded.kind === 'applied') return recorded.results;
+    if (recorded.kind === 'applied') {
+      progress?.notePreconditionsMet();
+      return recorded.results;
+    }
     if (recorded.kind === 'failed')
       throw new LockstepError('internal', 'a change could not be applied', { cause: recorded.cause });
     if (recorded.kind === 'unknown')

@@ -6,6 +6,7 @@ import { requireSpendableUse } from '../credentials/token-uses.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { getTenantId } from '../scope.ts';
 import { requireWrappable } from '../credentials/wrapping-token.ts';
+import { rejectPreconditions } from '../preconditions/precondition-headers.ts';
 
 /**
  * Step 4: runs the handler and commits its decision, or sends the request to the mount's plugin. After a conflict, it
@@ -17,6 +18,8 @@ export async function commit(runtime: Runtime, attempt: Attempt): Promise<Outcom
   // These checks precede the handler, so that a request that fails them changes nothing.
   requireWrappable(runtime, request, admitted);
   requireSpendableUse(request.path, admitted.token);
+  if (admitted.mount.pluginName !== undefined) rejectPreconditions(request, 'a plugin serves its path');
+  if (request.items !== undefined) rejectPreconditions(request, 'it combines several requests');
 
   const outcome =
     admitted.mount.pluginName === undefined

@@ -68,7 +68,13 @@ export async function respond(
   if (admitted.policyWarning !== undefined && unwrapped.auth === undefined)
     reply = { ...reply, warnings: [...(reply.warnings ?? []), admitted.policyWarning] };
   attempt.inFlight.trace?.endStep('respond');
-  return { kind: 'reply', requestId: request.requestId, ...runtime.features.attachSessionCookie(attempt, reply) };
+  const { stateToken } = attempt.inFlight;
+  const response = {
+    kind: 'reply',
+    requestId: request.requestId,
+    ...runtime.features.attachSessionCookie(attempt, reply),
+  } as const;
+  return stateToken === undefined ? response : { ...response, stateToken };
 }
 
 /** As in Vault, the shorter of `seconds` and the client's wrapping TTL applies. */

@@ -8,6 +8,7 @@ import { LeadershipEndedError } from '../prerequisites.ts';
 import { recordFailure } from '../record-failure.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { rootScope } from '../scope.ts';
+import { isAbsence } from '../preconditions/state-token.ts';
 
 /** Errors that say nothing about the state, and after which a confirmation could only time out. */
 const stateIndependentCodes: ReadonlySet<ErrorCode> = new Set(['sealed', 'deadline-exceeded', 'outcome-unknown']);
@@ -79,7 +80,10 @@ export async function respondWithError(
 
   // Log a failed login after responding, so that the response time does not reveal whether the role or user exists.
   if (resolved !== undefined) setImmediate(recordFailure, runtime, request, { error, login, nowMs: resolved.now });
-  return response;
+  const { stateToken } = inFlight;
+  return stateToken !== undefined && isAbsence(reported) && response.code === reported.code
+    ? { ...response, stateToken }
+    : response;
 }
 
 function describeUse({ inFlight, resolution, now, deadline }: ResolvedRequest): FailedTokenUse {

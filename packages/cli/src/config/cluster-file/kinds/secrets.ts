@@ -14,7 +14,6 @@ import { readVersionWithReferences } from '../../../api/kv/kv-versions.ts';
 import { CliError, createLocalError } from '../../../program/failure.ts';
 import { formatPrintable, formatValue } from '../../../program/output.ts';
 import { type DeclaredResource, withKeptValues } from '../declared-resource.ts';
-import { isPluginMount } from './plugins.ts';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
 
 /** Each further attempt follows a write of another client, so only a secret that changes without pause needs more. */
@@ -29,20 +28,21 @@ export const kvSecretResourceHandler: ResourceHandler = {
     return isJsonObject(values) ? values : undefined;
   },
   write: async (api, declared) => {
-    const { dataPath, isVersioned, isKv } = await locateSecret(api, declared.path);
+    const { dataPath, isVersioned } = await locateSecret(api, declared.path);
     const warnings = isVersioned
       ? await writeNextVersion(api, dataPath, declared)
-      : await writeUnversioned(api, dataPath, declared, isKv);
+      : await writeUnversioned(api, dataPath, declared);
     for (const warning of warnings) api.warn(formatPrintable(`${api.namespace}${declared.path}: ${warning}`));
   },
 };
 
 /** Writes the declared fields over the newest version, and starts again if another client writes first. */
 async function writeNextVersion(
-  api: ApiClient,
+  client: ApiClient,
   dataPath: string,
   declared: DeclaredResource,
 ): Promise<readonly string[]> {
+  const api = client.withPreconditions();
   const readNewest = async (): Promise<{ version: number; fields: JsonObject; references: References }> => {
     const found = await readVersionWithReferences(api, { path: () => dataPath });
     return { version: found?.version ?? 0, fields: found?.fields ?? {}, references: found?.references ?? {} };
@@ -55,41 +55,32 @@ async function writeNextVersion(
       const { warnings } = await api.call('write', dataPath, { data: fields, options: { cas: base.version } });
       return [...describeFollowers(followers), ...warnings];
     } catch (error) {
-      if (!(error instanceof CliError) || error.status !== 400 || attempt === writeAttemptsMax) throw error;
+      if (!(error instanceof CliError) || attempt === writeAttemptsMax) throw error;
+      const isStale = error.subcode === 'stale';
+      if (!isStale && error.status !== 400) throw error;
+      // Vault checks only the version number.
       const newest = await readNewest();
-      if (newest.version === base.version) throw error;
+      if (!isStale && newest.version === base.version) throw error;
       base = newest;
     }
   }
 }
 
-/**
- * Like {@link writeNextVersion}, for a mount without versions.
- *
- * @param isKv - False for another engine, in which a patch may have another meaning.
- */
+/** Like {@link writeNextVersion}, for a mount without versions. */
 async function writeUnversioned(
-  api: ApiClient,
+  client: ApiClient,
   path: string,
   declared: DeclaredResource,
-  isKv: boolean,
 ): Promise<readonly string[]> {
+  const api = client.withPreconditions();
   for (let attempt = 1; ; attempt++) {
-    const { data: before = {}, etag } = await api.call('read', path).catch((error: unknown) => {
-      if (error instanceof CliError && error.status === 404) return { data: {}, etag: '' };
-      throw error;
-    });
-    const { fields: data } = followReferences(withKeptValues(declared, before), { fields: before, references: {} });
+    const before = (await readIfExists(api, path)) ?? {};
+    const { fields } = followReferences(withKeptValues(declared, before), { fields: before, references: {} });
     try {
-      if (isKv && etag !== undefined) return (await api.call('patch', path, { data, etag })).warnings;
+      return (await api.call('write', path, fields)).warnings;
     } catch (error) {
-      if (!(error instanceof CliError)) throw error;
-      if (error.code === 'failed-precondition' && attempt < writeAttemptsMax) continue;
-      // Vault, to which a mount may be forwarded, has no conditional write, nor has a node that awaits its upgrade.
-      // They deny the request unless the token has the capability `patch`.
-      if (error.status !== 405 && error.status !== 403) throw error;
+      if (!(error instanceof CliError) || error.subcode !== 'stale' || attempt === writeAttemptsMax) throw error;
     }
-    return (await api.call('write', path, data)).warnings;
   }
 }
 
@@ -123,10 +114,9 @@ function followReferences(
 async function locateSecret(
   api: ApiClient,
   path: string,
-): Promise<{ readonly dataPath: string; readonly isVersioned: boolean; readonly isKv: boolean }> {
+): Promise<{ readonly dataPath: string; readonly isVersioned: boolean }> {
   const { data = {} } = await api.call('read', `sys/internal/ui/mounts/${path}`);
   const mount = formatValue(data['path'] ?? '');
   const isVersioned = (data['options'] as JsonObject | null)?.['version'] === '2';
-  const isKv = data['type'] === 'kv' && !isPluginMount(data);
-  return { dataPath: isVersioned ? `${mount}data/${path.slice(mount.length)}` : path, isVersioned, isKv };
+  return { dataPath: isVersioned ? `${mount}data/${path.slice(mount.length)}` : path, isVersioned };
 }

@@ -97,10 +97,11 @@ export function createTeamPeopleRoutes(
         path: 'teams/:team/people/list',
         summary: "List a team's people, external groups and pending invitations",
         fields: { team },
-        handle: (call, fields) =>
-          runtime.withoutTracking(async () => ({
-            reply: { data: await listPeople(runtime, call, requireTeam(call, fields.team)) },
-          })),
+        comparedState: 'reply',
+        handle: async (call, fields) => {
+          const found = requireTeam(call, fields.team);
+          return { reply: { data: await runtime.withoutTracking(() => listPeople(runtime, call, found)) } };
+        },
       }),
       route.reviewed({
         operation: 'write',

@@ -1,7 +1,7 @@
 // The routes of a team's record. `feature.ts` has the terms and the invariants.
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 import { createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
-import { booleanField, integerField, objectField, refuseNulls, textField } from '@lockstep/contract/fields';
+import { booleanField, objectField, refuseNulls, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { type ServiceFact, serviceFacts } from '../../../apply/services/facts.generated.ts';
 import { readTeam } from '../../../apply/services/records.ts';
@@ -22,7 +22,6 @@ const writeFields = {
       description:
         'Maps each environment to its open, runs_on, policies, token_bound_cidrs, token_max_ttl and services. By default they stay, and a new team gets dev, staging and production',
     }),
-    cas: integerField({ description: 'Write only if this is the current version; 0 writes only a new team' }),
     join: booleanField({ description: "Make the caller's entity the first lead of a new team", default: true }),
   }),
 };

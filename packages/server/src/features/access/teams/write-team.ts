@@ -19,8 +19,6 @@ interface TeamWrite {
   readonly name: string;
   /** Undefined keeps the environments, or gives a new team the default ones. */
   readonly environments: { readonly [name: string]: unknown } | undefined;
-  /** The version that the team must have, or 0 if it must not exist. */
-  readonly cas: number | undefined;
   /** Whether the caller becomes the first lead of a new team. */
   readonly join: boolean;
 }
@@ -31,7 +29,6 @@ export async function writeTeam(runtime: Runtime, call: Call, write: TeamWrite):
   const name = requireTeamName('name', write.name);
   const before = readTeam(call.state, name);
   requireAuthority(runtime, call, name, before);
-  requireVersion(name, before, write.cas);
 
   const kept = write.environments === undefined ? before?.environments : undefined;
   const environments = kept ?? parseEnvironments(write.environments ?? defaultEnvironments);
@@ -76,10 +73,4 @@ function requireAuthority(runtime: Runtime, call: Call, name: string, before: Te
   const rule =
     before === undefined ? 'creating a team needs' : `changing the team "${name}" needs one of its leads, or`;
   throw new LockstepError('denied', `permission denied: ${rule} sudo on ${getTeamPath(name)}`);
-}
-
-function requireVersion(name: string, current: TeamRecord | undefined, cas: number | undefined): void {
-  if (cas === undefined || cas === (current?.version ?? 0)) return;
-  const problem = cas === 0 ? 'already exists; choose another name' : `does not have version ${cas}; read it again`;
-  throw new LockstepError('failed-precondition', `team "${name}" ${problem}`, { field: 'cas' });
 }

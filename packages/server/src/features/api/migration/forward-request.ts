@@ -30,6 +30,7 @@ import {
 import type { ForwardingLimitersAndCaches } from './forwarding.ts';
 import { rootScope } from '../../../request/scope.ts';
 import { unwrapPaths } from './token-bindings.ts';
+import { rejectPreconditions } from '../../../request/preconditions/precondition-headers.ts';
 
 /** Maximum time a write waits for its mount's migration before it fails with a retryable error. */
 const writeAwaitingMigrationTimeoutMs = 20_000;
@@ -77,6 +78,7 @@ export async function forwardRequest(
     return undefined;
   }
   requireForwardable(runtime, request, destination);
+  rejectPreconditions(request, 'the source Vault serves its path');
   if (!runtime.areExternalCallsAllowed()) throw createExternalCallsPausedError();
   const { principal, token, use } =
     destination.as === 'cluster'

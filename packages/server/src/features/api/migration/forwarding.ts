@@ -69,6 +69,11 @@ export class ForwardingLimitersAndCaches {
   getResolvedToken(request: ApiRequest): Token | undefined {
     return this.#requestTokens.get(request);
   }
+
+  shareResolvedToken(request: ApiRequest, derived: ApiRequest): void {
+    const token = this.#requestTokens.get(request);
+    if (token !== undefined) this.#requestTokens.set(derived, token);
+  }
 }
 
 function createLimiter(inFlightMax: number): ForwardingLimiter {

@@ -26,6 +26,8 @@ import { parseAddressRule } from '@lockstep/net/address-rules';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { descendByPath } from '../../../request/routing/resolve-scope.ts';
 import { getCallScope, type Scope } from '../../../request/scope.ts';
+import { omitFields } from '@lockstep/contract/compared-state';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 
 /** Maximum entries in each list of a namespace's access settings. Every outbound connection scans the addresses. */
 const accessListLengthMax = 256;
@@ -71,6 +73,7 @@ export function quotaRoutes(runtime: Pick<StateReader, 'state'>): readonly Route
       operation: 'read',
       path,
       summary: 'Read the quota and usage of a namespace',
+      comparedState: omitFields('usage'),
       fields: target,
       handle: (call, fields) => ({ reply: { data: formatQuota(call, requireDescendant(call, fields.path).id) } }),
     }),
@@ -140,7 +143,10 @@ function setQuota(id: string, quota: NamespaceQuota | undefined): Decision<Names
 }
 
 function formatQuota(call: Call, id: string): JsonObject {
-  const { unauthenticatedStorageBytes: bytes, ...usage } = readUsage(call.state, id);
+  const { unauthenticatedStorageBytes: bytes, ...usage } = readUsage(
+    ignoreConflicts(call.state, 'no precondition compares the usage'),
+    id,
+  );
   return {
     ...formatLimits(readQuota(call, id)),
     usage: {

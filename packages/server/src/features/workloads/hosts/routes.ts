@@ -77,6 +77,7 @@ export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies):
         operation: 'read',
         path: 'hosts',
         summary: 'List hosts, with their last reports',
+        comparedState: 'none',
         fields: listFields,
         handle: async (call, fields) => ({ reply: { data: await listHosts(runtime, call, fields) } }),
       }),
@@ -155,6 +156,7 @@ function createSelfRoutes(runtime: Runtime, deps: HostRouteDependencies): readon
     route.harmless({
       operation: 'read',
       path: 'hosts/self',
+      comparedState: 'none',
       summary: "Read the calling host's group, and how its services log in",
       fields: {},
       handle: (call) => ({ reply: { data: describe(call, requireCallingHost(runtime, call)) } }),

@@ -45,6 +45,7 @@ export function createRolloutRoutes(runtime: Runtime): readonly Route<ServiceFac
     route.harmless({
       ...common,
       operation: 'read',
+      comparedState: 'none',
       summary: "Report how far a service's latest change has spread among its hosts",
       fields: { name: nameField },
       revalidate: (call, { name }) => {

@@ -34,6 +34,9 @@ import { type TransactionInput, buildTransaction } from './build-transaction.ts'
 import { describeLoginUse } from '../../inventory/request-use.ts';
 import type { RecordOptions } from '../../replication/replicated-log.ts';
 import { getTenantId, getTurnKey } from '../../scope.ts';
+import { isPlainRead } from '@lockstep/contract/read-set';
+import { checkPreconditions } from '../../preconditions/check-preconditions.ts';
+import { isAbsence, issueStateToken } from '../../preconditions/state-token.ts';
 
 /** Maximum size of a transaction for which `Decision.isCheapToApply` counts. */
 const cheapTransactionBytesMax = 8_192;
@@ -78,17 +81,29 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
   }
   const replaceable = requireTokensReplaceableOnRetry(runtime, previous?.results ?? [], call.now);
 
-  // 2. Decide. The handler changes nothing.
+  // 2. Decide. The handler changes nothing. An applied attempt has already met the request's preconditions.
+  if (inFlight.isConditional && previous === undefined && !inFlight.progress.hasMetPreconditions) {
+    try {
+      inFlight.progress.notePreconditions(await checkPreconditions(runtime, attempt));
+    } catch (error) {
+      // The check may have seen the change of a concurrent attempt with the same idempotency key.
+      if (findIdempotencyRecord(runtime, request, admitted)?.version !== idempotency?.version) return { kind: 'retry' };
+      throw error;
+    }
+  }
   const decision = await runHandler(runtime, attempt, previous?.results);
   if ('conflict' in decision) return { kind: 'retry', conflict: decision.conflict };
   // Only the handler knows a login's role, so the quota of that role could not be charged earlier.
   if (decision.login !== undefined) await attempt.chargeRoleQuota(inFlight.login.role ?? '');
   inFlight.trace?.endStep('handle');
+  if (inFlight.wantsStateToken && isPlainRead(decision))
+    inFlight.stateToken = issueStateToken(runtime, attempt, { reply: resolveReply(decision, []) });
   if (idempotency !== undefined) requireRevocable(decision);
   requireTimeToRecord(attempt);
 
   // 3. Charge. The server builds the token or lease, and counts it against the issuance limit. It may refuse both.
   const expects = [...admitted.expects, ...admitted.reads.takeForDecision(call.mount.id, decision)];
+  if (inFlight.progress.preconditions !== undefined) expects.push(...inFlight.progress.preconditions);
   const grants = buildIssuedCredentialFacts(runtime, {
     request,
     admitted,
@@ -119,6 +134,7 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
     return await refuseGrant(runtime, attempt, draft, { error: outcome.error, bookkeeping: grants.bookkeeping });
   if (outcome.kind === 'retry') return outcome;
   markCommitted(runtime, attempt, hostChanges);
+  if (hasOwnFacts(decision) || hostChanges.hasGrants) inFlight.progress.notePreconditionsMet();
   // A handler's refusal has facts too, such as the count of a failed login. It is thrown once they are recorded.
   if (decision.refusal !== undefined) throw decision.refusal;
   recordLoginUse(runtime, admitted, draft);
@@ -178,6 +194,10 @@ function countFacts({ facts, parentFacts }: EncodedDecision, hostChanges: HostCh
   return (facts?.length ?? 0) + (parentFacts?.length ?? 0) + hostChanges.facts.length;
 }
 
+function hasOwnFacts({ facts, parentFacts }: EncodedDecision): boolean {
+  return (facts?.length ?? 0) + (parentFacts?.length ?? 0) > 0;
+}
+
 /** Ends the request's turn among conflicting ones, and notes the commit for the later steps. */
 function markCommitted(runtime: Runtime, { request, admitted, inFlight }: Attempt, hostChanges: HostChanges): void {
   inFlight.retrier.endTurn();
@@ -227,9 +247,10 @@ function isGuessableLogin({ engine, call }: AdmittedRequest, { login }: EncodedD
  */
 async function runHandler(
   runtime: Runtime,
-  { request, admitted, inFlight }: Attempt,
+  attempt: Attempt,
   supersedes: IdempotentOutcome['results'] | undefined,
 ): Promise<EncodedDecision | { readonly conflict: TransactionExpectation }> {
+  const { request, admitted, inFlight } = attempt;
   const { route, call, reads, fields } = admitted;
   const { noteLogin, progress, prerequisites } = inFlight;
   const key = getTurnKey(admitted.scope, admitted.token?.id);
@@ -247,11 +268,13 @@ async function runHandler(
   try {
     return await runtime.scheduler.run(kind, getNetworkPrefix(request), signal, decide);
   } catch (error) {
+    if (inFlight.wantsStateToken && isAbsence(error))
+      inFlight.stateToken = issueStateToken(runtime, attempt, { error });
     // A repeated login would count twice toward the lockout of an external directory.
     const isWrite = route.operation !== 'read' && route.operation !== 'list' && !route.isPublic;
     if (!isWrite || progress.hasWritten || !isClientError(error)) throw error;
     const versions = reads.take<never>([]).filter((expect) => expect.kind === 'unchanged');
-    const conflict = runtime.findUnmetExpectation(versions, call.now);
+    const conflict = runtime.findUnmetExpectation([...versions, ...(progress.preconditions ?? [])], call.now);
     if (conflict === undefined) throw error;
     return { conflict };
   }

@@ -1,6 +1,6 @@
 import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
-import { buildDeletion } from '@lockstep/contract/read-set';
+import { buildDeletion, ignoreConflicts } from '@lockstep/contract/read-set';
 import type { TokenVerifier } from '../../../../request/runtime-interfaces.ts';
 import { formatEventPosition } from '../../../../apply/event-history.ts';
 import { areRequestedCallsAllowed } from '../../../../apply/external-calls.ts';
@@ -9,6 +9,7 @@ import { readWebhookNames, readWebhookProgress, readWebhook } from '../../../../
 import { resolveWebhookAcl } from './webhook-acl.ts';
 import { parseSigningKey, webhookFields, writeWebhook } from './write-webhook.ts';
 import { webhookEngineSpec } from '../../../../apply/webhooks/engine.ts';
+import { omitFields } from '@lockstep/contract/compared-state';
 
 const route = createRouteFactory<WebhookFact>();
 
@@ -33,11 +34,12 @@ function buildRoutes(runtime: TokenVerifier): readonly Route<WebhookFact>[] {
       ...itemRoute,
       operation: 'read',
       summary: "Read a webhook's settings and delivery status",
+      comparedState: omitFields(...statusFields),
       handle: ({ state }, { name }) => {
         const webhook = readWebhook(state, name);
+        const progress = readWebhookProgress(ignoreConflicts(state, 'no precondition compares the status'), name);
         return {
-          reply:
-            webhook === undefined ? {} : { data: formatWebhook(runtime, webhook, readWebhookProgress(state, name)) },
+          reply: webhook === undefined ? {} : { data: formatWebhook(runtime, webhook, progress) },
         };
       },
     }),
@@ -64,6 +66,20 @@ function buildRoutes(runtime: TokenVerifier): readonly Route<WebhookFact>[] {
     }),
   ];
 }
+
+/** The fields of a webhook's reply that its deliveries change. */
+const statusFields = [
+  'state',
+  'position',
+  'delivered',
+  'dropped',
+  'gaps',
+  'attempts',
+  'next_attempt',
+  'last_delivery',
+  'last_failure',
+  'last_error',
+];
 
 function formatWebhook(runtime: TokenVerifier, webhook: Webhook, progress: Progress): JsonObject {
   const time = (ms: number): string | null => (ms === 0 ? null : new Date(ms).toISOString());
