@@ -136,7 +136,8 @@ describe('Vault-compatible responses', () => {
     expect(await tried.request(operation, 'metadata/web', { max_versions: 2 })).toEqual({
       warnings: [expect.stringContaining('keeps 50 versions, not 2')],
     });
-    for (const limit of [0, 50, 51]) expect(await tried.request(operation, 'metadata/web', { max_versions: limit })).toEqual({});
+    for (const limit of [0, 50, 51])
+      expect(await tried.request(operation, 'metadata/web', { max_versions: limit })).toEqual({});
   });
 
   it('undeleting a version restarts its delete_version_after', async () => {

@@ -88,6 +88,7 @@ export const certificateRoutes: readonly Route<PubliccaFact>[] = [
     operation: 'read',
     path: 'certificates/:name*',
     summary: 'Read the state of a certificate, and what its order waits for',
+    comparedState: ({ names, key_type: keyType }) => ({ names, keyType }),
     fields: named,
     handle: (call, { name }) => ({ reply: readStatus(call, requireCertificate(call, name)) }),
   }),

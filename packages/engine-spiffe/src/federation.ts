@@ -9,6 +9,7 @@ import {
   bundleProfiles,
   bundleSourceFields,
   formatBundleSource,
+  omitFetchStatus,
   refreshBundleSource,
   updateBundleSource,
 } from '@lockstep/spiffe/bundle-source';
@@ -67,6 +68,7 @@ export const federationRoutes: readonly Route<SpiffeFact>[] = [
     path: 'federation/:domain',
     summary: 'Read the settings and the state of a federation',
     fields: domainFields,
+    comparedState: omitFetchStatus,
     handle: readFederation,
   }),
   route.reviewed({

@@ -9,6 +9,7 @@ import { type BundleSource, bundleSourceCodec } from './bundle-source.generated.
 import { type FetchCall, fetchBundle, parseEndpointUrl } from './fetch-bundle.ts';
 import { bundleBytesMax } from './limits.ts';
 import { parseSpiffeId } from './spiffe-id.ts';
+import { omitFields } from '@lockstep/contract/compared-state';
 
 /** Interval between fetches of a bundle without a refresh hint (SPIFFE Trust Domain and Bundle §4.1.2). */
 const refreshSecondsDefault = 300;
@@ -176,6 +177,14 @@ export function formatBundleSource(source: BundleSource): JsonObject {
     last_fetch_error: source.lastError,
   };
 }
+
+/** Removes the fields that a refresh changes from a reply with {@link formatBundleSource}. */
+export const omitFetchStatus: (reply: JsonObject) => JsonObject = omitFields(
+  'cached_bundle_sequence_number',
+  'cached_bundle_fetched_at',
+  'next_fetch_at',
+  'last_fetch_error',
+);
 
 const formatSettings = (source: BundleSource): { readonly [field: string]: string } => ({
   endpoint_url: source.endpointUrl,

@@ -113,7 +113,10 @@ async function raceConditionalWrites(world: World, random: SeededRandom, id: num
   ]);
   const readText = async (): Promise<{ readonly text: string; readonly token: string }> => {
     const response = await world.call<Record<string, string>>('read', path, {}, wantState);
-    return { text: isAccepted(response) ? (response.data[field] ?? '') : '', token: getHeader(response, 'X-Lockstep-State') };
+    return {
+      text: isAccepted(response) ? (response.data[field] ?? '') : '',
+      token: getHeader(response, 'X-Lockstep-State'),
+    };
   };
   const append = async (name: string): Promise<boolean> => {
     await sleep(random.between(0, random.pick([0, 5, 50])));
@@ -126,7 +129,10 @@ async function raceConditionalWrites(world: World, random: SeededRandom, id: num
   const accepted = await Promise.all(names.map(append));
   const { text } = await readText();
   check(accepted.includes(true), 'false-conflict');
-  check(names.every((name, at) => text.includes(name) === accepted[at]), 'lost-update');
+  check(
+    names.every((name, at) => text.includes(name) === accepted[at]),
+    'lost-update',
+  );
   await world.remove(path);
 }
 

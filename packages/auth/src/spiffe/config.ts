@@ -9,6 +9,7 @@ import {
   bundleProfiles,
   bundleSourceFields,
   formatBundleSource,
+  omitFetchStatus,
   refreshBundleSource,
   updateBundleSource,
 } from '@lockstep/spiffe/bundle-source';
@@ -58,6 +59,7 @@ export const configRoutes: readonly Route<SpiffeauthFact>[] = [
     path: 'config',
     summary: 'Read the configuration and the state of the bundle',
     fields: {},
+    comparedState: omitFetchStatus,
     handle: readConfig,
   }),
 ];

@@ -41,6 +41,7 @@ import { createStaticRoleForAccount } from './import-account.ts';
 import { finishStaticRoleRotation, rotateStaticRoleNow } from './rotate.ts';
 import { selectWorkingStaticCredential } from './select-credential.ts';
 import { hasStalePassword } from './stale-password.ts';
+import { omitFields } from '@lockstep/contract/compared-state';
 
 const route = createRouteFactory<DatabaseFact>();
 const named = { name: nameField };
@@ -101,6 +102,7 @@ export const staticRoleRoutes: readonly Route<DatabaseFact>[] = [
     path: 'static-roles/:name',
     summary: 'Read a static role',
     fields: named,
+    comparedState: omitFields('last_vault_rotation'),
     handle: readStaticRole,
   }),
   route.reviewed({

@@ -27,6 +27,7 @@ import { joinCluster } from './join-cluster.ts';
 import { decodeJoinToken, type JoinToken } from '../../features/cluster/members/join-token.ts';
 import type { NodeIdentity } from './node-identity.ts';
 import { findPinnedTlsConnectionError } from '../../features/cluster/members/pinned-request.ts';
+import { rejectPreconditions } from '../../request/preconditions/precondition-headers.ts';
 
 interface WaitingNode {
   readonly config: DynamicMembershipConfig;
@@ -101,6 +102,7 @@ const notJoined = 'this node has not joined a cluster yet: send it a join token 
 
 async function handleRequest(waiting: WaitingNode, request: ApiRequest): Promise<ApiResponse> {
   try {
+    rejectPreconditions(request, 'this node has not joined a cluster');
     switch (`${request.operation} ${request.path}`) {
       case 'read sys/health':
         return {

@@ -169,6 +169,7 @@ function upgradeRoutes({ consensus }: MemberRouteDependencies): readonly Route<S
       operation: 'read',
       path: 'cluster/upgrade',
       summary: 'Read the active fact version and the version that each member supports',
+      comparedState: 'none',
       fields: {},
       handle: ({ state }) => ({
         reply: { data: buildUpgradeReply(getUpgradeStatus(readFactVersion(state), consensus.status())) },
