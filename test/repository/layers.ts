@@ -349,6 +349,7 @@ export const requestLayers: readonly string[] = [
   'runtime-interfaces.ts',
   'runtime-features.ts',
   'in-flight-request.ts',
+  'precondition-headers.ts',
 
   // The components of a `Runtime` that do not depend on it.
   'audit',

@@ -38,7 +38,8 @@ describe('a versioned secret', () => {
   });
 
   test('is not saved after it was deleted or undeleted', async () => {
-    const [path, body] = ['secret/data/deleted', { data: { a: 'b' } }];
+    const path = 'secret/data/deleted';
+    const body = { data: { a: 'b' } };
     const absent = await readState(root, path);
     await root.write(path, body);
     const live = await readState(root, path);

@@ -7,7 +7,6 @@ import type { HttpRequest, HttpRequestResult } from '@lockstep/client/http-excha
 import type { subscribeToEvents, SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
 import { getObjectField, parseExactJson } from '@lockstep/contract/json';
-import { isReadOperation } from '@lockstep/contract/operation';
 import { policyWarningPrefixes } from '@lockstep/contract/policy-name';
 import { standbyWarningPrefix } from '@lockstep/contract/standby-rules';
 import {
@@ -174,7 +173,7 @@ async function call(
   for (let retriesLeft = settings.rateLimitRetriesMax ?? 0; ; retriesLeft--) {
     const { result, settings: used } = await sendWithFailover(nodes, settings, apiPath, request);
     const response = requireResponse(result, { settings: used, takesBody });
-    if (settings.lastRead !== undefined && isReadOperation(operation))
+    if (settings.lastRead !== undefined && request.method === 'GET')
       settings.lastRead.stateToken = getHeader(response, 'x-lockstep-state');
     if (retriesLeft === 0 || getHeader(response, 'x-lockstep-subcode') !== 'rate-limit-quota')
       return parseResponse({ method: request.method, target, settings: used }, response);
@@ -284,7 +283,7 @@ function buildHeaders(settings: ClientSettings, operation: Operation): { [name: 
 
 function buildStateHeader({ lastRead }: ClientSettings, operation: Operation): { readonly [name: string]: string } {
   if (lastRead === undefined) return {};
-  if (isReadOperation(operation)) return { 'X-Lockstep-Want-State': 'true' };
+  if (methods[operation] === 'GET') return { 'X-Lockstep-Want-State': 'true' };
   return lastRead.stateToken === '' ? {} : { 'X-Lockstep-If-State': lastRead.stateToken };
 }
 

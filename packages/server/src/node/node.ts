@@ -24,7 +24,7 @@ import { getTurnKey, createRootOnlyError, type MaybeScopedRequest, rootScope } f
 import { parseWrapTtl } from '../request/credentials/wrapping-token.ts';
 import { chargeNodeRequest, mayBeNamespacedNodeRequest, resolveNodeRequestScope } from './routes/scope-node-request.ts';
 import { warnUnlessReplicated } from '../request/standby/await-standby.ts';
-import { rejectPreconditions } from '../request/preconditions/precondition-headers.ts';
+import { rejectPreconditions } from '../request/precondition-headers.ts';
 
 /** Maximum number of requests logged per second at debug level, so that clients cannot flood the log. */
 const requestsLoggedPerSecondMax = 100;

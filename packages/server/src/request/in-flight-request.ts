@@ -11,7 +11,7 @@ import { type LeadershipConfirmer, Prerequisites } from './prerequisites.ts';
 import { WriteProgress } from './progress.ts';
 import type { Resolution } from './resolution.ts';
 import type { ScopedRequest } from './scope.ts';
-import { hasPreconditions, wantsStateToken } from './preconditions/precondition-headers.ts';
+import { hasPreconditions, wantsStateToken } from './precondition-headers.ts';
 
 /**
  * The state of a request that outlasts one attempt. A request makes another attempt if the first one conflicts with

@@ -27,7 +27,7 @@ import { joinCluster } from './join-cluster.ts';
 import { decodeJoinToken, type JoinToken } from '../../features/cluster/members/join-token.ts';
 import type { NodeIdentity } from './node-identity.ts';
 import { findPinnedTlsConnectionError } from '../../features/cluster/members/pinned-request.ts';
-import { rejectPreconditions } from '../../request/preconditions/precondition-headers.ts';
+import { rejectPreconditions } from '../../request/precondition-headers.ts';
 
 interface WaitingNode {
   readonly config: DynamicMembershipConfig;

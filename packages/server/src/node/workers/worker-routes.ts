@@ -8,7 +8,7 @@ import type { MountRouter, TokenVerifier } from '../../request/runtime-interface
 import { isMigrating, isWorkerRoute } from '../../request/routing/local-routes.ts';
 import { findMountedEngine } from '../../request/routing/resolve-mount.ts';
 import type { Resolution } from '../../request/resolution.ts';
-import { hasPreconditions } from '../../request/preconditions/precondition-headers.ts';
+import { hasPreconditions } from '../../request/precondition-headers.ts';
 
 /** Returns whether a request may run in a worker. All other requests are relayed to the main thread. */
 export function canRunInWorker(

@@ -4,7 +4,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../api-request.ts';
 import type { Resolution } from '../resolution.ts';
 import type { MountRouter } from '../runtime-interfaces.ts';
-import { hasPreconditions } from '../preconditions/precondition-headers.ts';
+import { hasPreconditions } from '../precondition-headers.ts';
 
 /**
  * Reports whether a request's handler may run before its `Prerequisites` are met. Such a handler uses neither the

@@ -6,7 +6,7 @@ import { requireSpendableUse } from '../credentials/token-uses.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { getTenantId } from '../scope.ts';
 import { requireWrappable } from '../credentials/wrapping-token.ts';
-import { rejectPreconditions } from '../preconditions/precondition-headers.ts';
+import { rejectPreconditions } from '../precondition-headers.ts';
 
 /**
  * Step 4: runs the handler and commits its decision, or sends the request to the mount's plugin. After a conflict, it

@@ -8,7 +8,7 @@ import { LeadershipEndedError } from '../prerequisites.ts';
 import { recordFailure } from '../record-failure.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { rootScope } from '../scope.ts';
-import { isAbsence } from '../preconditions/state-token.ts';
+import { isAbsence } from './commit/state-token.ts';
 
 /** Errors that say nothing about the state, and after which a confirmation could only time out. */
 const stateIndependentCodes: ReadonlySet<ErrorCode> = new Set(['sealed', 'deadline-exceeded', 'outcome-unknown']);

@@ -30,7 +30,7 @@ import {
 import type { ForwardingLimitersAndCaches } from './forwarding.ts';
 import { rootScope } from '../../../request/scope.ts';
 import { unwrapPaths } from './token-bindings.ts';
-import { rejectPreconditions } from '../../../request/preconditions/precondition-headers.ts';
+import { rejectPreconditions } from '../../../request/precondition-headers.ts';
 
 /** Maximum time a write waits for its mount's migration before it fails with a retryable error. */
 const writeAwaitingMigrationTimeoutMs = 20_000;

@@ -35,8 +35,8 @@ import { describeLoginUse } from '../../inventory/request-use.ts';
 import type { RecordOptions } from '../../replication/replicated-log.ts';
 import { getTenantId, getTurnKey } from '../../scope.ts';
 import { isPlainRead } from '@lockstep/contract/read-set';
-import { checkPreconditions } from '../../preconditions/check-preconditions.ts';
-import { isAbsence, issueStateToken } from '../../preconditions/state-token.ts';
+import { checkPreconditions } from './check-preconditions.ts';
+import { isAbsence, issueStateToken } from './state-token.ts';
 
 /** Maximum size of a transaction for which `Decision.isCheapToApply` counts. */
 const cheapTransactionBytesMax = 8_192;

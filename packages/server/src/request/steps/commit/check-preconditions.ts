@@ -1,15 +1,15 @@
 import { isClientError, LockstepError } from '@lockstep/contract/errors';
 import { keysPerDecisionMax, ReadSet } from '@lockstep/contract/read-set';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
-import type { TransactionExpectation } from '../../apply/transaction.ts';
-import type { AdmittedRequest } from '../admitted-request.ts';
-import type { Attempt } from '../in-flight-request.ts';
-import { isEmptyReadResult } from '../response-format.ts';
-import { resolveRoute } from '../routing/resolve-request.ts';
-import type { Runtime } from '../runtime/runtime.ts';
-import { findScope, getTurnKey, type ScopedRequest } from '../scope.ts';
-import { admitRequest } from '../steps/admission/admit-request.ts';
-import { createUncheckableError, parsePreconditions } from './precondition-headers.ts';
+import type { TransactionExpectation } from '../../../apply/transaction.ts';
+import type { AdmittedRequest } from '../../admitted-request.ts';
+import type { Attempt } from '../../in-flight-request.ts';
+import { isEmptyReadResult } from '../../response-format.ts';
+import { resolveRoute } from '../../routing/resolve-request.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import { findScope, getTurnKey, type ScopedRequest } from '../../scope.ts';
+import { admitRequest } from '../admission/admit-request.ts';
+import { createUncheckableError, parsePreconditions } from '../../precondition-headers.ts';
 import {
   digestState,
   findSiblingRoute,

@@ -5,12 +5,12 @@ import type { EngineRoute, Operation, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { AdmittedRequest } from '../admitted-request.ts';
-import type { ApiRequest } from '../api-request.ts';
-import type { Attempt } from '../in-flight-request.ts';
-import type { ResolvedRoute } from '../resolution.ts';
-import { isEmptyReadResult } from '../response-format.ts';
-import type { Runtime } from '../runtime/runtime.ts';
+import type { AdmittedRequest } from '../../admitted-request.ts';
+import type { ApiRequest } from '../../api-request.ts';
+import type { Attempt } from '../../in-flight-request.ts';
+import type { ResolvedRoute } from '../../resolution.ts';
+import { isEmptyReadResult } from '../../response-format.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
 
 /** The content of a state token. */
 export interface ObservedState {

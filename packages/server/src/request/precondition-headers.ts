@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { isReadOperation } from '@lockstep/contract/operation';
-import type { ApiRequest } from '../api-request.ts';
+import type { ApiRequest } from './api-request.ts';
 
 /** Maximum state tokens of a write. The node repeats a read for each, in every attempt. */
 export const stateTokensMax = 8;
