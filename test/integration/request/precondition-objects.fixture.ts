@@ -174,7 +174,7 @@ export async function createObjects(
   await root.write('ssh/roles/otp', { key_type: 'otp', default_user: 'a', cidr_list: '127.0.0.0/8' });
   await root.write('transit/keys/signer', { type: 'ecdsa-p256' });
   await root.write('transit/keys/signer/rotate', {});
-  for (const group of ['b', 'granted']) await root.write(`identity/group/name/${group}`, {});
+  for (const group of ['approvers', 'granted']) await root.write(`identity/group/name/${group}`, {});
   await add('', await listDependentResources(node, services));
   const generated = await createGeneratedObjects(root);
   const list = (await root.call('GET', 'pki/crl/pem')).text;
@@ -202,7 +202,7 @@ async function listDependentResources(node: TestNode, { plugin }: ExternalServic
     'sys/external-keys/configs/': { ...remote, plugin: 'transit' },
     'sys/external-keys/configs/a/keys/': { name: 'signer', version: 1 },
     'sys/external-keys/configs/a/regions/': remote,
-    'sys/access-rules/granted': { requesters: ['a'], approvers: ['b'], auth_mount: 'userpass' },
+    'sys/access-rules/granted': { requesters: ['a'], approvers: ['approvers'], auth_mount: 'userpass' },
     'sys/enrollment-rules/': { auth_mount: 'jwt', role: 'a' },
     'sys/service-owners/a': { runs_on: [{ hosts: 'web' }] },
     'sys/services/': { owner: 'a', runs_on: { hosts: 'web' } },

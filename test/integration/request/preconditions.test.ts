@@ -1,4 +1,4 @@
-// The rules of conditional writes. `precondition-routes.test.ts` applies them to every route.
+// The rules of conditional writes. `precondition-routes.slow.test.ts` applies them to every route.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';

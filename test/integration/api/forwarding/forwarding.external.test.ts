@@ -259,6 +259,17 @@ test('a client with a local token can log in to a forwarded auth method', async 
   expect((await node.call('GET', 'auth/there/users/ann', { token })).status).toBe(403);
 });
 
+test('refuses a precondition, which the source Vault would ignore', async () => {
+  stubHandler = (path, respond) => respond(200, path.endsWith('seal-status') ? sealStatus : '{}');
+  await node.call('PUT', 'sys/forwarding', { body: { address: stubAddress } });
+  await forward('unchecked');
+  const { status, text } = await node.call('PUT', 'unchecked/a', {
+    token: 'hvs.old',
+    headers: { 'If-None-Match': '*' },
+  });
+  expect([status, text]).toEqual([400, expect.stringContaining('the source Vault serves its path')]);
+});
+
 test('rejects an oversized response and a forwarding loop', async () => {
   stubHandler = (path, respond) =>
     respond(200, path.endsWith('seal-status') ? sealStatus : 'x'.repeat(17 * 1024 * 1024));

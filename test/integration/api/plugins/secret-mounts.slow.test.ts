@@ -182,7 +182,7 @@ describe('requests', () => {
     const token = await createToken(node, 'path "acme/data/*" { capabilities = ["create"] }', { num_uses: 1 });
     const refused = await node.call('POST', 'acme/data/key', { token, headers: { 'Idempotency-Key': 'k' }, body: {} });
     expect([refused.status, refused.headers['x-lockstep-field']]).toEqual([400, 'idempotency-key']);
-    const conditional = await node.call('POST', 'acme/data/key', { token, headers: { 'If-None-Match': '*' } });
+    const conditional = await node.call('POST', 'acme/data/key', { headers: { 'If-None-Match': '*' } });
     expect([conditional.status, conditional.text]).toEqual([400, expect.stringContaining('a plugin serves its path')]);
     expect((await node.call('POST', 'acme/data/key', { token, body: {} })).status).toBe(204);
     expect((await node.call('POST', 'acme/data/key2', { token, body: {} })).status).toBe(403);

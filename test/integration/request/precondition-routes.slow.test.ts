@@ -47,6 +47,9 @@ test('a conditional write works at every path that can be read and written', asy
 
   // No other object's creation, no login and no second that passes makes a token stale.
   const tokens = await Promise.all(objects.map(({ path }) => readState(root, path)));
+  const siblings = objects.flatMap(({ sibling }) => sibling ?? []);
+  const absentTokens = new Map<string, string>();
+  for (const path of siblings) absentTokens.set(path, await readState(root, path));
   for (const { sibling, body } of objects) {
     const outcome = sibling === undefined ? 'ok' : describeOutcome(await root.call('POST', sibling, { body }));
     if (outcome !== 'ok') problems.push(`create ${sibling}: ${outcome}`);
@@ -66,12 +69,20 @@ test('a conditional write works at every path that can be read and written', asy
       problems.push(`change ${object.path}: ${outcomes.join(', ')}`);
   }
 
+  await root.write('transit/keys/b/config', { deletion_allowed: true });
+  for (const path of siblings.toReversed()) {
+    const remove = async (token: string): Promise<string> =>
+      describeOutcome(await root.call('DELETE', path, { headers: ifState(token) }));
+    const outcomes = [await remove(absentTokens.get(path) ?? ''), await remove(await readState(root, path))];
+    if (!isDeepStrictEqual(outcomes, ['412 stale', 'ok'])) problems.push(`delete ${path}: ${outcomes.join(', ')}`);
+  }
+
   for (const template of statelessPaths) {
     const { headers } = await root.call('GET', template.replaceAll(/\{\w+\}/g, 'absent'), { headers: wantState });
     if (headers['x-lockstep-state'] !== undefined) problems.push(`${template} has a state token`);
   }
   expect(problems.join('\n')).toBe('');
-}, 60_000);
+}, 120_000);
 
 /** Returns the schemas of the written fields, by the template of each path that also has a read. */
 async function listEditableRoutes(root: TestClient): Promise<ReadonlyMap<string, Fields>> {
