@@ -156,6 +156,7 @@ const secretRoutes: readonly Route<KvFact>[] = [
         max: secretDepthMax,
       }),
     },
+    comparedState: 'reply',
     handle: readSubkeys,
   }),
 ];
