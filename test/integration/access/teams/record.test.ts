@@ -21,16 +21,16 @@ test('gives a new team two open environments and a protected one', async () => {
   });
 });
 
-test('makes the founder a lead, and lists to each person only her teams', async () => {
-  const { session: founder } = await logInNewUser(admin, 'founder', ['admin']);
-  await founder.write('sys/teams/mail', {});
-  expect(await founder.send('LIST', 'sys/teams')).toMatchObject({
+test('makes the caller the first lead, and lists to each person only her teams', async () => {
+  const { session: firstLead } = await logInNewUser(admin, 'ada', ['admin']);
+  await firstLead.write('sys/teams/mail', {});
+  expect(await firstLead.send('LIST', 'sys/teams')).toMatchObject({
     data: { keys: ['mail', 'shop'], key_info: { mail: { role: 'lead', outdated: [] }, shop: { role: null } } },
   });
   expect(await member.send('LIST', 'sys/teams')).toMatchObject({
     data: { keys: ['shop'], key_info: { shop: { role: 'member' } } },
   });
-  await founder.send('DELETE', 'sys/teams/mail');
+  await firstLead.send('DELETE', 'sys/teams/mail');
   for (const path of ['identity/group/name/mail-leads', 'sys/policy/team/mail-dev', 'sys/service-owners/mail-dev'])
     expect(await admin.status('GET', path), path).toBe(404);
 });

@@ -6,7 +6,7 @@ import { readIfExists } from '../../config/cluster-file/kinds/resource-handler.t
 import { createLocalError } from '../../program/failure.ts';
 import { formatJson } from '../../program/output.ts';
 import { decodeReport } from '../reports/read-report.ts';
-import { appointFounder, askForFounder, createFounderLogin } from './founder.ts';
+import { appointFirstLead, askForFirstLead, createFirstLeadLogin } from './first-lead.ts';
 import { enableServiceMounts } from './service-mounts.ts';
 import { parseTeamName } from './team-name.ts';
 
@@ -47,11 +47,11 @@ async function createTeam(
   // The questions and the login come before the team, so that a refused password leaves nothing to undo.
   if ((await readIfExists(api, getTeamPath(name))) !== undefined)
     throw createLocalError(`team "${name}" already exists`, 'Choose another name.');
-  const founder = await askForFounder(session, pairs, options.lead);
+  const firstLead = await askForFirstLead(session, pairs, options.lead);
   await enableServiceMounts(api, options.trustDomain);
-  if (founder !== undefined) await createFounderLogin(api, founder);
+  if (firstLead !== undefined) await createFirstLeadLogin(api, firstLead);
   const team = decodeReport<Team>(await api.call('write', getTeamPath(name), { cas: 0 }));
-  const appointment = founder && (await appointFounder(session, name, founder));
+  const appointment = firstLead && (await appointFirstLead(session, name, firstLead));
   if (format === 'json') return terminal.print(formatJson(team));
   const names = Object.entries(team.environments).map(([one, { open }]) =>
     open === true ? one : `${one} (protected)`,

@@ -18,7 +18,7 @@ function createShell(environment: { readonly [name: string]: string } = {}) {
 const root = createShell({ LOCKSTEP_ADDR: node.http, LOCKSTEP_TOKEN: node.rootToken });
 const ann = createShell({ LOCKSTEP_ADDR: node.http });
 
-test('a token without an entity names the founder, who becomes an administrator and the lead', async () => {
+test('a token without an entity names the first lead, who also becomes an administrator', async () => {
   expect((await root('team create shop', 'ann', 'short', 'short')).err).toContain('at least 8');
   expect(await root('read sys/teams/shop')).toMatchObject({ code: 2 });
   const { out } = await root('team create shop', 'Ann', 'chosen-by-ann', 'chosen-by-ann');

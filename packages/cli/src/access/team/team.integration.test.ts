@@ -20,8 +20,8 @@ async function logIn(name: string, policies: readonly string[] = []) {
   return { run, entityId };
 }
 
-const founder = await logIn('founder', ['admin']);
-const created = await founder.run('team create shop');
+const firstLead = await logIn('ada', ['admin']);
+const created = await firstLead.run('team create shop');
 const lead = await logIn('ann');
 const member = await logIn('mia');
 await changeMembers(node, root, 'shop-leads', { added: [lead.entityId] });
@@ -40,8 +40,8 @@ test('creates a team with the mounts that its services and hosts need', async ()
   };
   expect(await member.run('apply --yes', { services })).toMatch(/^0/);
   expect(await member.run('host invite --group shop-staging web-1')).toMatch(/^0/);
-  expect(await founder.run('team create shop')).toContain('already exists');
-  expect(await founder.run('team create web --trust-domain example.org')).toContain('is already lockstep.internal');
+  expect(await firstLead.run('team create shop')).toContain('already exists');
+  expect(await firstLead.run('team create web --trust-domain example.org')).toContain('is already lockstep.internal');
   expect(await member.run('team list')).toMatch(/shop +member +dev, staging, production \(protected\)/);
 });
 
@@ -92,7 +92,7 @@ test('adds, changes and deletes an environment', async () => {
   for (const place of ['--hosts web', '--kubernetes qa --mount eu'])
     expect(await lead.run(`team set shop qa ${place}`)).toContain('needs sudo');
   expect(
-    await founder.run('team set shop qa --token-max-ttl 1h --policy admin --service a --token-bound-cidr 10.0.0.0/8'),
+    await firstLead.run('team set shop qa --token-max-ttl 1h --policy admin --service a --token-bound-cidr 10.0.0.0/8'),
   ).toMatch(/^0/);
   expect(await readEnvironments()).toHaveProperty('qa', {
     open: true,
@@ -102,7 +102,7 @@ test('adds, changes and deletes an environment', async () => {
     token_bound_cidrs: ['10.0.0.0/8'],
     token_max_ttl: 3_600,
   });
-  expect(await founder.run('team set shop qa --delete')).toMatch(/^0/);
+  expect(await firstLead.run('team set shop qa --delete')).toMatch(/^0/);
   expect(await readEnvironments()).not.toHaveProperty('qa');
 });
 
@@ -121,7 +121,7 @@ test('shows the people, the open requests and the other readers', async () => {
     /production +protected/,
     /mia +member/,
     /mia +shop-production +pending +Repair/,
-    /production +founder +admin/,
+    /production +ada +admin/,
   ])
     expect(output).toMatch(row);
   expect(await member.run('team show shop')).toMatch(/^0 (?!.*Also readable).*ann +lead/s);
@@ -137,19 +137,19 @@ test('applies a team in a cluster file, and resets what the file omits', async (
     { production: {} },
   ];
   for (const environments of steps) {
-    expect(await founder.run('apply --yes', declare(environments))).toMatch(/^0/);
+    expect(await firstLead.run('apply --yes', declare(environments))).toMatch(/^0/);
     expect(await readEnvironments('mail')).toEqual(environments);
-    expect(await founder.run('drift', declare(environments))).toMatch(/^0/);
+    expect(await firstLead.run('drift', declare(environments))).toMatch(/^0/);
   }
   expect(await root.read('identity/group/name/mail-leads', 'data.member_entity_ids')).toBeNull();
-  expect(await founder.run('team delete mail')).toMatch(/^0/);
-  expect(await founder.run('team delete mail')).toContain('does not exist');
+  expect(await firstLead.run('team delete mail')).toMatch(/^0/);
+  expect(await firstLead.run('team delete mail')).toContain('does not exist');
 });
 
 test('shows whom the deletion of a team would deny', async () => {
   await member.run('kv put secret/shop/dev/used KEY=value');
   expect(await member.run('kv get secret/shop/dev/used')).toMatch(/^0/);
-  expect(await founder.run('team delete shop --dry-run')).toMatch(/^2 .*mia/s);
+  expect(await firstLead.run('team delete shop --dry-run')).toMatch(/^2 .*mia/s);
   expect(await readEnvironments()).toHaveProperty('dev');
 });
 

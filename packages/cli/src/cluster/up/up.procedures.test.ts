@@ -164,7 +164,7 @@ test('sends nothing to a program that takes the port, and keeps the data and tok
   expect(readContext(join(root, 'ann'), 'local').token).toBe(token);
 });
 
-test('acts as the founder of a team without a login, until she is contained', async () => {
+test('acts as the first lead of a team without a login, until she is contained', async () => {
   const lookUp = async () => JSON.parse((await cli('fay', 'token lookup --format=json')).out).data;
   let up = await spawnUp('fay', `--port=${port + 20}`).ready();
   onTestFinished(() => up.kill());

@@ -42,9 +42,9 @@ export async function writeTeam(runtime: Runtime, call: Call, write: TeamWrite):
   const requests = new NestedRequests(runtime, call);
   await reviewChange(requests, team, before);
   await reconcileTeam(requests, team, before);
-  const founderId = call.caller?.entityId ?? '';
+  const callerId = call.caller?.entityId ?? '';
   const warnings =
-    before === undefined && write.join && founderId !== '' ? await addFounder(requests, name, founderId) : [];
+    before === undefined && write.join && callerId !== '' ? await addFirstLead(requests, name, callerId) : [];
   const parentFacts = await requests.finish();
   const reply = { data: formatTeam(team), ...(warnings.length > 0 && { warnings }) };
   if (isSame && parentFacts.length === 0) return { reply };
@@ -52,7 +52,7 @@ export async function writeTeam(runtime: Runtime, call: Call, write: TeamWrite):
 }
 
 /** Makes an entity the first lead, or returns a warning. An administrator can create any number of teams. */
-async function addFounder(requests: NestedRequests, team: string, entityId: string): Promise<readonly string[]> {
+async function addFirstLead(requests: NestedRequests, team: string, entityId: string): Promise<readonly string[]> {
   if (!hasRoomForTeam(requests.runtime, requests.scope, entityId))
     return [
       `you are in too many teams to lead another; add its first lead with ${shell`lockstep team add ${team} NAME --lead`}`,

@@ -14,7 +14,7 @@ import { parseLoginFields } from '../login/login-input.ts';
 import { readNewPassword } from '../user/new-password.ts';
 import { requireUsername } from '../user/user.ts';
 
-export interface Founder {
+export interface FirstLead {
   readonly name: string;
   /** Undefined if she already has a login. */
   readonly password: string | undefined;
@@ -28,11 +28,11 @@ export interface Founder {
  * @param lead - The value of `--lead`.
  * @param pairs - The command's `key=value` arguments.
  */
-export async function askForFounder(
+export async function askForFirstLead(
   session: CommandSession,
   pairs: readonly string[],
   lead: string | undefined,
-): Promise<Founder | undefined> {
+): Promise<FirstLead | undefined> {
   const api = session.api.forLookup();
   const fields = await parseLoginFields(pairs, session.terminal, 'userpass');
   if (Object.keys(fields).some((name) => name !== 'password') || (pairs.length > 0 && lead === undefined))
@@ -56,8 +56,8 @@ export async function askForFounder(
   return { name, token, password: undefined };
 }
 
-/** Creates the founder's login, with the policies of the caller's token. `auth/userpass` must be enabled. */
-export async function createFounderLogin(api: ApiClient, { name, password, token }: Founder): Promise<void> {
+/** Creates the first lead's login, with the policies of the caller's token. `auth/userpass` must be enabled. */
+export async function createFirstLeadLogin(api: ApiClient, { name, password, token }: FirstLead): Promise<void> {
   if (password === undefined) return;
   const held = getStringArrayField(token, 'policies').filter((policy) => policy !== 'default');
   // No login gives a root token, and the policies of another namespace do not apply here.
@@ -68,10 +68,10 @@ export async function createFounderLogin(api: ApiClient, { name, password, token
   await api.call('write', `sys/users/${name}/accept`, { secret, password });
 }
 
-/** Makes the founder a lead. Returns a sentence that says how she acts under her name. */
-export async function appointFounder(session: CommandSession, team: string, founder: Founder): Promise<string> {
+/** Adds the first lead to the team. Returns a sentence that says how she acts under her name. */
+export async function appointFirstLead(session: CommandSession, team: string, firstLead: FirstLead): Promise<string> {
   const { settings, terminal } = session;
-  const { name, password, token } = founder;
+  const { name, password, token } = firstLead;
   const api = session.api.forLookup();
   await api.call('write', `${getTeamPath(team)}/people/add`, { name, lead: true });
   const login = `${name} is the lead. To act under that name, run: ${shell`lockstep login --method=userpass username=${name}`}`;
