@@ -10,8 +10,11 @@ import {
 import { type CompiledPolicy, compilePolicy, rootPolicy } from './compile.ts';
 import type { NamedPolicy } from './explain.ts';
 import { policyStorageKey } from './keys.ts';
-import { aclBytesPerMissingPolicy } from './limits.ts';
+import { aclBytesPerMissingPolicy, aclSizeMax } from './limits.ts';
 import { requireAclSizeWithinLimit } from './acl-size.ts';
+
+/** Maximum size of the teams' policies that are read for one token. Each is compiled, even if it is then omitted. */
+const teamPoliciesSizeMax = 3 * aclSizeMax;
 
 const compileBytes = memoizeParser((bytes) => {
   const { text, allowsSlashes } = decodeStoredPolicy(bytes);
@@ -34,20 +37,33 @@ export function readPolicy(state: Pick<ReadableState, 'get'>, name: string): Com
 
 /**
  * Reads a token's policies, and omits those that do not exist. If `root` is among them, the others are ignored.
+ * It also omits the policies of teams for which the others leave no room, so that joining a team locks nobody out.
  *
- * @throws {LockstepError} `denied` as soon as they exceed `aclSizeMax`, without compiling the rest.
+ * @throws {LockstepError} `denied` as soon as the others exceed `aclSizeMax`, without compiling the rest.
  */
 export function readPolicies(state: Pick<ReadableState, 'get'>, names: readonly string[]): readonly NamedPolicy[] {
   if (names.includes(rootPolicyName)) return [{ name: rootPolicyName, policy: rootPolicy }];
   const policies: NamedPolicy[] = [];
   let size = 0;
+  let teamsSize = 0;
   for (const name of names) {
     const policy = readPolicy(state, name);
-    size += policy?.size ?? aclBytesPerMissingPolicy + name.length;
+    if (policy !== undefined && isOmissible(policy) && teamsSize < teamPoliciesSizeMax) teamsSize += policy.size;
+    else size += policy?.size ?? aclBytesPerMissingPolicy + name.length;
     requireAclSizeWithinLimit(size);
     if (policy !== undefined) policies.push({ name, policy });
   }
-  return policies;
+  if (size + teamsSize <= aclSizeMax) return policies;
+  return policies.filter(({ policy }) => {
+    if (!isOmissible(policy)) return true;
+    size += policy.size;
+    return size <= aclSizeMax;
+  });
+}
+
+/** Anyone who writes policies can copy a team's header. Omitting such a policy must lift none of its restrictions. */
+function isOmissible({ isOfTeam, rules, templates }: CompiledPolicy): boolean {
+  return isOfTeam === true && templates.length === 0 && !rules.some(({ isDeny }) => isDeny);
 }
 
 /** Whether a policy exists, without the cost of compiling it. */

@@ -1,23 +1,66 @@
 import { readRetirement } from '@lockstep/auth/token/containment/retirements';
+import { teamPolicyHeader } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import { logInNewUser } from '../../../support/tenants.fixture.ts';
-import { createShop } from './teams.fixture.ts';
+import { rule } from '../../workloads/services/team.fixture.ts';
+import { changeMembers, createShop } from './teams.fixture.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());
+const environments = Object.fromEntries(Array.from({ length: 16 }, (_, at) => [`e${at}`, {}]));
 
 test('takes no access from an administrator who creates many teams, or whom leads add to them', async () => {
   const { admin, lead } = await createShop(node, 'many');
   const { session: firstLead } = await logInNewUser(admin, 'ada', ['admin']);
-  const environments = Object.fromEntries(Array.from({ length: 16 }, (_, at) => [`e${at}`, {}]));
   const warnings: unknown[] = [];
   for (let at = 0; at < 12; at++)
     warnings.push((await firstLead.send('POST', `sys/teams/t${at}`, { environments }))['warnings']);
   expect(await firstLead.status('GET', 'sys/mounts')).toBe(200);
   expect(String(warnings.at(-1))).toContain('too many teams');
   await expect(lead.write('sys/teams/shop/people/add', { name: 'ada' })).rejects.toThrow('too many teams');
+});
+
+test("refuses environments for which a person's policies have no room", async () => {
+  const { admin, lead } = await createShop(node, 'growth');
+  const { session: ada } = await logInNewUser(admin, 'ada', ['admin']);
+  const teams = Array.from({ length: 12 }, (_, at) => `sys/teams/t${at}`);
+  for (const path of teams) {
+    await admin.write(path, {});
+    await admin.write(`${path}/people/add`, { name: 'ann', lead: true });
+    await lead.write(`${path}/people/add`, { name: 'ada', lead: true });
+  }
+  const answers: string[] = [];
+  for (const path of teams) answers.push((await lead.call('POST', path, { body: { environments } })).text);
+  expect(answers[0]).toContain('e15');
+  expect(answers.at(-1)).toMatch(/(ada|ann)\\" is in too many teams/);
+  expect(await ada.status('GET', 'sys/mounts')).toBe(200);
+  for (const path of teams) expect(await lead.status('GET', `${path}/people/list`)).toBe(200);
+  await lead.write('sys/teams/t11', { environments: { dev: {}, staging: {}, production: {} } });
+});
+
+test('takes no other access from a person whose external groups are in too many teams together', async () => {
+  const { admin, lead } = await createShop(node, 'external');
+  await admin.write('sys/policies/acl/team/z', { policy: `${teamPolicyHeader}${rule('sys/auth', 'deny')}` });
+  const { session: ada, entityId } = await logInNewUser(admin, 'ada', ['admin', 'team/z']);
+  const groups = ['g0', 'g1', 'g2', 'g3'];
+  for (const name of groups) {
+    await admin.write(`identity/group/name/${name}`, { type: 'external' });
+    await admin.write(`identity/group-alias`, {
+      name,
+      mount_accessor: await admin.read('sys/auth', 'data.userpass/.accessor'),
+      canonical_id: await admin.read(`identity/group/name/${name}`, 'data.id'),
+    });
+    for (const team of ['a', 'b', 'c']) {
+      await admin.write(`sys/teams/${name}${team}`, { environments });
+      await admin.write(`sys/teams/${name}${team}/people/add`, { name, group: true, lead: true });
+    }
+  }
+  for (const name of groups) await changeMembers(node, admin, name, { added: [entityId] });
+  expect(await ada.status('GET', 'sys/mounts')).toBe(200);
+  expect(await ada.status('GET', 'sys/auth')).toBe(403);
+  await expect(lead.write('sys/teams/shop/people/add', { name: 'g0', group: true })).rejects.toThrow('too many teams');
 });
 
 test("keeps a member from using up the namespace's host groups", async () => {

@@ -18,12 +18,14 @@ import { getScanState } from '../../../background/credential-scans.ts';
 import { findTarget, NestedRequests } from '../../../request/nested-requests.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
-import { hasRoomForTeam } from '../../../request/teams/team-room.ts';
+import { listDirectMemberIds } from '../../../request/teams/group-members.ts';
+import { findPersonWithoutRoom, hasRoomForTeam } from '../../../request/teams/team-room.ts';
 import { findMachine } from '../inventory/find-machine.ts';
 import { findAuthor, inviteToTeam } from '../users/invitations.ts';
+import { formatPersonName } from '../users/login-names.ts';
 import { listEntitiesNamed, requireAtMostOne, requireExternalGroup } from './find-person.ts';
 import { invitationsPerTeamMax, peoplePerGroupMax } from './limits.ts';
-import { listDirectMemberIds, listTeamInvitations } from './list-people.ts';
+import { listTeamInvitations } from './list-people.ts';
 import { type PersonSelector, selectGroup, type TeamGroups } from './team-groups.ts';
 
 export interface AddRequest extends PersonSelector {
@@ -48,7 +50,13 @@ export async function addPerson(
     throw fieldError('environment', 'must be protected, because every member has the open environments');
   if ((await listDirectMemberIds(getScanState(runtime, call.mount.id), group)).length >= peoplePerGroupMax)
     throw createRefusal(`"${group.name}" has ${peoplePerGroupMax} members, which is the maximum; remove one first`);
-  if (request.group) return join(runtime, call, { name, id: requireExternalGroup(call, name).id }, group);
+  if (request.group) {
+    const { id } = requireExternalGroup(call, name);
+    const decision = join(runtime, call, { name, id }, group);
+    const person = decision.facts === undefined ? undefined : await findPersonWithoutRoom(runtime, scope, id);
+    if (person === undefined) return decision;
+    throw createRefusal(`"${formatPersonName(runtime, scope, person)}" of that group is in too many teams to join another`);
+  }
 
   // Anyone may be able to choose a name at another mount, so such a login counts only if the lead names its mount.
   const mounts = mount === '' ? { includes: (one: string) => one === 'userpass' } : { only: mount };

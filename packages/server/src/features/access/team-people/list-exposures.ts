@@ -1,7 +1,7 @@
 // Lists what people who have lost their access still know, and what they have left behind. It uses the record of uses
 // like a containment, but names only the team's own objects. Nothing is stored.
 import { groupHostsPrefix, readHost } from '@lockstep/auth/identity/hosts/records';
-import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
+import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { type Containment, containmentCodec } from '@lockstep/auth/token/facts.generated';
 import { toLinkedEntities } from '@lockstep/auth/token/links';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
@@ -19,11 +19,11 @@ import { resolveKvPath } from '../../../request/routing/kv-path.ts';
 import { resolveMount } from '../../../request/routing/resolve-mount.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope, getTenantId, type Scope } from '../../../request/scope.ts';
+import { listDirectMemberIds, listEntityIds } from '../../../request/teams/group-members.ts';
 import { type Exposed, listExposures } from '../containment/exposures.ts';
 import type { ListDependencies } from '../containment/status.ts';
 import { type CopySource, findCopies } from '../inventory/copies/find-copies.ts';
 import { scanCertificates } from './certificates.ts';
-import { listDirectMemberIds } from './list-people.ts';
 import { isOwnedPath, selectEnvironments, type TeamGroups } from './team-groups.ts';
 
 export interface ExposureRequest extends ListDependencies {
@@ -110,30 +110,15 @@ export async function selectPeople(
   team: TeamGroups,
   request: Pick<ExposureRequest, 'id' | 'environments'>,
 ): Promise<ReadonlySet<string>> {
-  let ids = await listEntityIds(call, request.id || team.members.id);
+  let ids = await listEntityIds(call.state, request.id || team.members.id);
   if (request.id === '') {
     const admitted: ReadonlySet<string>[] = [];
     for (const { group } of selectEnvironments(team, request.environments))
-      admitted.push(await listEntityIds(call, group.id));
+      admitted.push(await listEntityIds(call.state, group.id));
     ids = new Set([...ids].filter((id) => !admitted.every((one) => one.has(id))));
   }
   const merged = await mapYielding([...ids], (id) => readEntity(call.state, id)?.mergedIds ?? []);
   return new Set([...ids, ...merged.flat()]);
-}
-
-/** Returns the entities of a group and of its subgroups. Any other ID stands for itself. */
-async function listEntityIds({ state }: Call, id: string): Promise<ReadonlySet<string>> {
-  const isGroup = (one: string): boolean => readGroup(state, one) !== undefined;
-  if (!isGroup(id)) return new Set([id]);
-  const groupIds = new Set([id]);
-  const entityIds = new Set<string>();
-  // The loop also visits the entries that it adds.
-  for (const groupId of groupIds) {
-    const group = readGroup(state, groupId);
-    const members = group === undefined ? [] : await listDirectMemberIds(state, group);
-    await mapYielding(members, (member) => (isGroup(member) ? groupIds : entityIds).add(member));
-  }
-  return entityIds;
 }
 
 /** The result spares what they have handed over, so the reads of a host that they invited do not count as theirs. */

@@ -1,15 +1,14 @@
-import type { Group, UserInvitation } from '@lockstep/auth/identity/facts.generated';
-import { groupMembersPrefix } from '@lockstep/auth/identity/keys';
-import { isCurrentGroupMember, readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
+import type { UserInvitation } from '@lockstep/auth/identity/facts.generated';
+import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
 import { readUserInvitation, userInvitationPrefix } from '@lockstep/auth/identity/user-invitations';
 import type { Call } from '@lockstep/contract/engine';
 import { scanKeys } from '@lockstep/contract/scan-keys';
-import type { ReadableState } from '@lockstep/contract/state';
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import type { TeamPeople, TeamPerson } from '@lockstep/reports/team-people';
 import { getScanState } from '../../../background/credential-scans.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
+import { listDirectMemberIds } from '../../../request/teams/group-members.ts';
 import { findAuthor } from '../users/invitations.ts';
 import { formatPersonName } from '../users/login-names.ts';
 import type { TeamGroups } from './team-groups.ts';
@@ -44,15 +43,6 @@ export async function listPeople(runtime: Runtime, call: Call, team: TeamGroups)
     ({ name, groups }): TeamPerson => ({ kind: 'invitation', name, id: '', ...describeRole(groups) }),
   );
   return { people: [...members.flat(), ...invited].sort((a, b) => (a.name < b.name ? -1 : 1)) };
-}
-
-/** Returns the IDs of the entities and groups that a group lists. */
-export async function listDirectMemberIds(state: ReadableState, group: Group): Promise<readonly string[]> {
-  const prefix = groupMembersPrefix(group.id);
-  const ids: string[] = [];
-  for await (const key of scanKeys(state, prefix))
-    if (isCurrentGroupMember(state, group, key.slice(prefix.length))) ids.push(key.slice(prefix.length));
-  return ids;
 }
 
 /** Lists a team's stored invitations, including those that have ended. */

@@ -21,10 +21,11 @@ import { getScanState, scanLeases, scanScopes } from '../../../background/creden
 import { findTarget, NestedRequests } from '../../../request/nested-requests.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
+import { listDirectMemberIds } from '../../../request/teams/group-members.ts';
 import { buildChange, toEnded } from '../access-grants/changes.ts';
 import { findLeaseOwner, getLeasePath } from '../sources/lease-permission.ts';
 import { listEntitiesNamed, requireAtMostOne, requireExternalGroup } from './find-person.ts';
-import { listDirectMemberIds, listTeamInvitations } from './list-people.ts';
+import { listTeamInvitations } from './list-people.ts';
 import { isOwnedPath, type PersonSelector, selectGroup, type TeamGroups } from './team-groups.ts';
 
 /** Maximum leases that the transaction marks. The leader's check of all leases' sources finds the rest. */

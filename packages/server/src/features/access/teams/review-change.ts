@@ -1,12 +1,20 @@
 // The rules for a change of a team's record. Some bind every caller, and the others keep a lead within her team.
 import { isDeepStrictEqual } from 'node:util';
 import { enrollmentRulePrefix } from '@lockstep/auth/identity/hosts/records';
+import { findGroupByName } from '@lockstep/auth/identity/read-identity';
 import { LockstepError } from '@lockstep/contract/errors';
+import { compilePolicy } from '@lockstep/policy/compile';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { ServicePlace } from '@lockstep/reports/service-reports';
 import { getEnrollmentRulePath } from '@lockstep/service/names';
 import { getLoginMount } from '@lockstep/service/places';
-import { getEnvironmentFolder, getTeamGroupName, getTeamPath, parseOwnedName } from '@lockstep/service/team-names';
+import {
+  getEnvironmentFolder,
+  getTeamGroupName,
+  getTeamPath,
+  parseOwnedName,
+  teamRoles,
+} from '@lockstep/service/team-names';
 import {
   teamEnvironmentCodec,
   type TeamEnvironment,
@@ -21,6 +29,9 @@ import {
 } from '../../../apply/services/records.ts';
 import type { NestedRequests } from '../../../request/nested-requests.ts';
 import { findEnvironmentOfName } from '../../../request/teams/find-team.ts';
+import { findPersonWithoutRoomToGrow } from '../../../request/teams/team-room.ts';
+import { formatPersonName } from '../users/login-names.ts';
+import { expandTeam } from './expand-team.ts';
 import {
   isServiceOwner,
   listKeys,
@@ -58,6 +69,33 @@ export async function reviewChange(
     if (!hasSudo) requireLeadSettings(team.name, { ...teamEnvironmentCodec.initial, name: old.name }, earlier);
     await requireUnusedEnvironment(requests, team.name, old);
   }
+  if (before !== undefined) await requireRoomForPeople(requests, team, before);
+}
+
+/** A new or opened environment adds to the policies of the team's people, who need room for their other teams too. */
+async function requireRoomForPeople(
+  { runtime, scope }: NestedRequests,
+  team: TeamRecord,
+  before: TeamRecord,
+): Promise<void> {
+  for (const role of teamRoles) {
+    const name = getTeamGroupName(team.name, role);
+    const bytes = measurePolicies(team, name) - measurePolicies(before, name);
+    const group = bytes > 0 ? findGroupByName(runtime.state(scope.mounts.identity), name) : undefined;
+    const person = group && (await findPersonWithoutRoomToGrow(runtime, scope, group.id, bytes));
+    if (person !== undefined)
+      throw new LockstepError(
+        'failed-precondition',
+        `"${formatPersonName(runtime, scope, person)}" is in too many teams to get further environments; first remove her from one`,
+      );
+  }
+}
+
+/** Returns the size of the policies that a team gives to the members of one of its groups. */
+function measurePolicies(team: TeamRecord, group: string): number {
+  return expandTeam(team)
+    .filter(({ name, subgroups }) => name === group || subgroups.includes(group))
+    .reduce((sum, { policyText }) => sum + compilePolicy(policyText).size, 0);
 }
 
 /** @throws {LockstepError} `failed-precondition` if the environment has services or hosts. */
