@@ -173,6 +173,21 @@ test('lists only the hosts that the caller may remove', async () => {
   expect(await list(admin)).toEqual(groups);
 });
 
+test("says nothing about another team's host except that its name is taken", async () => {
+  const invite = async (session: TestClient, group: string, name: string): Promise<string> =>
+    (await session.call('POST', `sys/hosts/groups/${group}/invite`, { body: { name } })).text;
+  await invite(admin, 'billing-hsm', 'invited');
+  const token = await admin.write('sys/hosts/groups/billing-hsm/invite', { name: 'enrolled' }, 'data.wrapping_token');
+  const { role_id, secret_id } = await admin.with({ token }).write('sys/wrapping/unwrap', {});
+  await admin.with({ token: '' }).write('auth/approle/login', { role_id, secret_id });
+  for (const name of ['invited', 'enrolled']) {
+    const refusal = await invite(lead, 'shop-dev', name);
+    expect(refusal).toContain('is taken; choose another name');
+    expect(refusal).not.toMatch(/billing|contain|remove/);
+  }
+  expect(await invite(admin, 'shop-dev', 'invited')).toContain('billing-hsm');
+});
+
 test('gives temporary access to secrets, but not to services or hosts', async () => {
   const id = await grantAccess({ lead, member });
   await sendAll(member, listSecretRequests('production'));

@@ -75,6 +75,10 @@ export async function inviteHost(
  */
 function requireUnusedInvitation(runtime: Runtime, call: Call, before: StoredHost, group: string): void {
   const { name } = before;
+  // The further errors describe the host, which may be another team's.
+  const capabilities = call.caller?.listCapabilities?.(`sys/hosts/groups/${before.group}/remove`) ?? [];
+  if (before.group !== group && !capabilities.some((one) => one === 'update' || one === 'root'))
+    throw new LockstepError('failed-precondition', `the host name "${name}" is taken; choose another name`);
   requireUncontained(runtime, `host "${name}"`, listHostPrincipals(runtime, getCallScope(call), before));
   if (isUnreported(call.state, before))
     throw new LockstepError(
