@@ -1,11 +1,12 @@
 import { NamespaceId } from '@lockstep/contract/ids';
+import type { JsonObject } from '@lockstep/contract/json';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { policyFacts } from '@lockstep/policy/facts.generated';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import { grantPolicy, logInNewUser } from '../../../support/tenants.fixture.ts';
-import { job, rule } from '../../workloads/services/team.fixture.ts';
+import { job, logInAsHost, logInOnHost, rule } from '../../workloads/services/team.fixture.ts';
 import { changeMembers, createShop, defaultEnvironments, readEntityId, setEnvironments } from './teams.fixture.ts';
 
 const node = await startTestNode();
@@ -214,4 +215,20 @@ test('deletes an environment only without services and hosts, and keeps its secr
   await expect.poll(() => setEnvironments(lead, {}), { timeout: 10_000 }).toMatch(/^200/);
   expect(await lead.status('GET', 'secret/data/shop/qa/a')).toBe(403);
   expect(await admin.read('secret/data/shop/qa/a', 'data.data')).toEqual({ a: 'b' });
+});
+
+test("applies a service's default owner and place in a report of impact", async () => {
+  const shop = await createShop(node, 'impact');
+  const path = 'sys/services/shop-dev-api';
+  await shop.member.write('secret/data/shop/dev/api', { data: { KEY: 'value' } });
+  await shop.member.write(path, { env_from: ['secret/shop/dev/api'] });
+  const service = await logInOnHost(await logInAsHost(shop.admin, 'shop-dev'), 'shop-dev', 'shop-dev-api');
+  await service.read('secret/data/shop/dev/api');
+  const report = (fields: JsonObject) =>
+    shop.member.write('sys/access/impact', { changes: [{ operation: 'write', path, fields }] });
+  expect(await report({ env_from: ['secret/shop/dev/api'] })).toMatchObject({
+    unevaluated: [],
+    impacted: { total: 0 },
+  });
+  expect(await report({ owner: null })).toMatchObject({ unevaluated: [], impacted: { total: 1 } });
 });

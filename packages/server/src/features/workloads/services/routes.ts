@@ -12,7 +12,6 @@ import {
 } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { peersMax } from '@lockstep/service/limits';
-import { parseDefinition } from '@lockstep/service/parse-definition';
 import { serviceEngine } from '../../../apply/services/engine.ts';
 import { type ServiceFact, serviceFacts } from '../../../apply/services/facts.generated.ts';
 import { servicePrefix } from '../../../apply/services/records.ts';
@@ -22,7 +21,7 @@ import { createOwnerRoutes } from './owner-routes.ts';
 import { formatService, getServiceEntityTag, listHostGroups, listServices, requireService } from './read-services.ts';
 import { deleteService, writeService } from './write-service.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
-import { findServiceDefaults } from './team-rules.ts';
+import { parseWrittenDefinition } from '../../../request/teams/service-defaults.ts';
 
 const route = createRouteFactory<ServiceFact>();
 const name = textField({ description: 'Name of the service', required: true, max: 256 });
@@ -96,13 +95,7 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
           cas: undefined,
           replace_credentials: undefined,
         };
-        const defaults = findServiceDefaults(runtime, getCallScope(call), service);
-        const parsed = parseDefinition(service, {
-          ...unknown,
-          ...definition,
-          owner: definition.owner ?? defaults['owner'],
-          runs_on: definition.runs_on ?? defaults['runs_on'],
-        });
+        const parsed = parseWrittenDefinition(runtime, getCallScope(call), service, { ...unknown, ...definition });
         return writeService(runtime, call, parsed, { isDryRun, cas, replacesCredentials });
       },
     }),

@@ -1,13 +1,11 @@
-// What a service takes from the environment of a team, and the limits that teams put on every service.
+// The limits that teams put on every service.
 import { LockstepError } from '@lockstep/contract/errors';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { hostGroupPrefix, servicePrefix } from '../../../apply/services/records.ts';
 import type { NestedRequests } from '../../../request/nested-requests.ts';
 import { listOwnedNames } from '../../access/teams/owned-objects.ts';
-import type { JsonObject } from '@lockstep/contract/json';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { ParsedService } from '@lockstep/service/parse-definition';
-import { getServiceDefaults } from '@lockstep/service/service-defaults';
 import { ServiceError } from '@lockstep/service/service-error';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import type { Scope } from '../../../request/scope.ts';
@@ -39,14 +37,6 @@ export async function requireRoomInEnvironment(
     'failed-precondition',
     `environment "${environment}" may have at most ${max} ${kind}; remove one, or ask an administrator to add "${name}"`,
   );
-}
-
-/** Returns the default `owner` and `runs_on` of a service. Only a service of an environment has them. */
-export function findServiceDefaults(runtime: Reader, scope: Scope, service: string): JsonObject {
-  const found = findEnvironmentOfService(runtime, scope, service);
-  if (found === undefined) return {};
-  const { placesJson } = found.environment;
-  return getServiceDefaults(service, found.group, placesJson === '' ? undefined : JSON.parse(placesJson));
 }
 
 /**

@@ -11,6 +11,7 @@ import { serviceRecordCodec } from '../../../../apply/services/facts.generated.t
 import { readOwnerRecord, readServiceRecord, servicePrefix } from '../../../../apply/services/records.ts';
 import { createOwnerCheck } from '../../../../request/services/owner-access.ts';
 import type { Scope } from '../../../../request/scope.ts';
+import { parseWrittenDefinition } from '../../../../request/teams/service-defaults.ts';
 import type { ReportContext } from './context.ts';
 import { listFolders } from './engine-objects.ts';
 import type { Plan } from './plan.ts';
@@ -33,7 +34,7 @@ export function simulateServiceChange(
 ): void {
   const record = readServiceRecord(context.runtime.state(scope.mounts.service), name);
   if (record === undefined) return;
-  const service = operation === 'write' ? parseDefinition(name, fields) : undefined;
+  const service = operation === 'write' ? parseWrittenDefinition(context.runtime, scope, name, fields) : undefined;
   const node = getNodeKey({ kind: 'service', scope, name });
   const before = parseDefinition(name, JSON.parse(record.definitionJson));
   const key = policyStorageKey(getServicePolicyName(name));
