@@ -201,6 +201,8 @@ describe('run', async () => {
       const { code, out } = await run(lead, `lockstep ${step} >&2; lockstep access outdated ${path}`);
       expect([code, out.match(/\bann\b/g)?.length]).toEqual([2, 1]);
     }
+    const { out: uses } = await run(lead, `lockstep access ${path}`);
+    expect(uses.match(/^\d.* read +ann\b/gm)).toHaveLength(1);
     expect((await run(lead, `lockstep run -- true; lockstep access outdated ${path}`)).code).toBe(0);
   });
 

@@ -17,17 +17,33 @@ import { getServicePath } from '@lockstep/service/names';
 export class UseCollector {
   readonly #context: ReportContext;
   readonly #uses: PageCollector<Use>;
+  /** The reads of the current path. Those of `lockstep run` are recorded apart, and share a row with the others. */
+  readonly #reads = new Map<string, Use>();
+  #readPath = '';
 
   constructor(context: ReportContext) {
     this.#context = context;
     this.#uses = new PageCollector(context.range, ({ lastMs }) => -lastMs);
   }
 
+  /** The uses that are recorded for one path must follow each other, as they do in the state. */
   add(use: Use): void {
-    if (isUseVisible(this.#context, use)) this.#uses.add(use);
+    if (!isUseVisible(this.#context, use)) return;
+    if (use.capability !== 'read' || use.revision === undefined) return this.#uses.add(use);
+    const readPath = use.carriedFrom?.path ?? use.path;
+    if (readPath !== this.#readPath) this.#flushReads();
+    this.#readPath = readPath;
+    const key = `${use.caller.id} ${use.scope.id} ${getReportedPath(use)}`;
+    if (use.lastMs >= (this.#reads.get(key)?.lastMs ?? 0)) this.#reads.set(key, use);
+  }
+
+  #flushReads(): void {
+    for (const use of this.#reads.values()) this.#uses.add(use);
+    this.#reads.clear();
   }
 
   async toPage(): Promise<Page<ReportedUse>> {
+    this.#flushReads();
     const { items, total } = this.#uses.toPage();
     return { items: await mapYielding(items, (use) => formatUse(this.#context, use)), total };
   }
