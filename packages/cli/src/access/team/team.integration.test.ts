@@ -40,6 +40,10 @@ test('creates a team with the mounts that its services and hosts need', async ()
   };
   expect(await member.run('apply --yes', { services })).toMatch(/^0/);
   expect(await member.run('host invite --group shop-staging web-1')).toMatch(/^0/);
+  const check = await member.run('service check shop-staging-api');
+  expect(check).toContain('secret secret/shop/staging/orders');
+  expect(check).not.toMatch(/polic|owner|spiffe/i);
+  expect(await member.run('service check --verbose shop-staging-api')).toMatch(/ok +owner.*ok +identity spiffe:/s);
   expect(await firstLead.run('team create shop')).toContain('already exists');
   expect(await firstLead.run('team create web --trust-domain example.org')).toContain('is already lockstep.internal');
   expect(await member.run('team list')).toMatch(/shop +member +dev, staging, production \(protected\)/);

@@ -67,8 +67,11 @@ function formatPlace(place: ServicePlace): string {
 }
 
 /** Formats each step, and ends with the first failure. */
-export function formatCheck({ name, ok, healthy, steps }: ServiceCheck): string {
-  const lines = steps.flatMap(({ kind, subject, result, message, next_step: next }) =>
+export function formatCheck({ name, ok, healthy, steps }: ServiceCheck, isVerbose: boolean): string {
+  // These steps test what the server derives, so they concern a developer only if they do not pass.
+  const derivedKinds = ['owner', 'derived', 'login', 'identity'];
+  const shown = steps.filter(({ kind, result }) => isVerbose || result !== 'ok' || !derivedKinds.includes(kind));
+  const lines = shown.flatMap(({ kind, subject, result, message, next_step: next }) =>
     listResultLines(result === 'failed' ? 'FAILED' : result, formatPrintable(`${kind} ${subject}: ${message}`), next),
   );
   const first = steps.find(({ result }) => result === 'failed');
@@ -81,7 +84,7 @@ export function formatCheck({ name, ok, healthy, steps }: ServiceCheck): string 
   const verdict = ok
     ? [`${name} ${warnings === 0 ? success : doubt}.`]
     : [`${name} fails first at ${first?.kind} ${first?.subject}: ${first?.message}`, `Next step: ${first?.next_step}`];
-  return `${formatLines(lines)}\n${formatLines(verdict)}`;
+  return lines.length === 0 ? formatLines(verdict) : `${formatLines(lines)}\n${formatLines(verdict)}`;
 }
 
 function formatAgent({ report, report_age_seconds: age = 0, state = 'enrolled' }: ServiceInstance): string {

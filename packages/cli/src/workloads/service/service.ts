@@ -98,11 +98,12 @@ function check(connect: SessionFactory): Command {
   ])
     .argument('[service]', 'omit it to check all that the token can read, without connecting to databases')
     .addOption(createWaitOption('the named service passes every step'))
+    .option('--verbose', "also show the steps for the service's owner, policies and login if they pass")
     .addHelpText(
       'after',
       '\nExits with 0 if no step fails, 2 if one does, 3 if a service was not checked or none was found, and 1 on an error.',
     )
-    .action(async (name: string | undefined, options: WaitOptions, self: Command) => {
+    .action(async (name: string | undefined, options: WaitOptions & { readonly verbose?: boolean }, self: Command) => {
       if (name === undefined && options.wait !== undefined)
         throw createLocalError('--wait needs a service', 'Add its name. lockstep service list shows the names.');
       const session = connect(self);
@@ -118,7 +119,7 @@ function check(connect: SessionFactory): Command {
           (api) => checkService(api, name),
           ({ ok }) => (ok ? undefined : `a step of ${name} fails`),
         );
-        printReport(session, report, formatCheck(report));
+        printReport(session, report, formatCheck(report, options.verbose === true));
         return report.ok ? 'none' : 'found';
       });
     });

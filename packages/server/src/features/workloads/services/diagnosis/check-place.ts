@@ -81,7 +81,7 @@ function checkGroup({ runtime, service, call }: ServiceContext, group: string, h
   if (!hosts.some(({ state }) => state === 'enrolled' || state === 'silent'))
     return fail(
       'no host is enrolled in the group',
-      `check runs_on.hosts in the definition; if it is right, an operator must run ${invite}`,
+      `check runs_on.hosts in the definition; if it is right, run ${invite}`,
     );
   return fail(
     'no agent in the group names the service',
