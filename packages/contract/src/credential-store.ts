@@ -15,6 +15,10 @@ export interface CredentialStore<Result = Decision<Uint8Array>> {
   ) => AsyncIterable<{ readonly accessor: string; readonly createdMs: number }>;
   /** Revokes credentials by their `key`, and skips those that are gone. The facts are recorded unconditionally. */
   readonly revoke: (call: Call, keys: readonly string[]) => Promise<Result>;
+  /** Yields the holders' certificates that have not expired. It reads only those of their roles. */
+  readonly scanHeld?: (call: Call, holders: CertificateHolders) => AsyncIterable<HeldCertificate>;
+  /** Revokes a bounded number of those certificates. Its facts also schedule the revocation of the others. */
+  readonly revokeHeld?: (call: Call, holders: CertificateHolders) => Promise<HolderRevocationStart<Result>>;
   /**
    * Required if the engine's `repeatsLostFact` selects a fact that stores a credential, which may be blocked by now.
    */
@@ -24,6 +28,23 @@ export interface CredentialStore<Result = Decision<Uint8Array>> {
     call: Pick<Call, 'state' | 'mount'>,
     serial: string,
   ) => (StoredCredential & { readonly der: Uint8Array; readonly isRevoked: boolean }) | undefined;
+}
+
+/** Selects the certificates that some entities have requested from some roles. */
+export interface CertificateHolders {
+  readonly entityIds: ReadonlySet<string>;
+  /** Each also stands for the roles whose names add a hyphen and a suffix. */
+  readonly roles: readonly string[];
+}
+
+export type HeldCertificate = StoredCredential & { readonly revokedAtMs: number | undefined };
+
+export interface HolderRevocationStart<Result> {
+  readonly decision: Result;
+  /** The number of certificates that `decision` revokes. */
+  readonly revokedCount: number;
+  /** False if the search stopped at a limit. */
+  readonly isComplete: boolean;
 }
 
 /** A credential that a lost fact stores, and the encoded facts that revoke it in the same transaction. */

@@ -1,3 +1,4 @@
+import type { CredentialStore } from './credential-store.ts';
 import type { PasswordTest } from './external-passwords.ts';
 import type { RestoreRule } from './restore-rule.ts';
 import type { Fields, FieldValues } from './fields.ts';
@@ -294,10 +295,7 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     acceptSvid: spec.acceptSvid,
     inventory: spec.inventory,
     findLeasedName: spec.findLeasedName,
-    credentials: credentials && {
-      ...credentials,
-      revoke: async (call, keys) => encode(call, await credentials.revoke(call, keys)),
-    },
+    credentials: credentials && encodeCredentialStore(credentials, encode),
     secretFields: [...new Set([...(spec.secretFields ?? []), ...routeSecretFields])],
     vaultFields: spec.vaultFields ?? [],
     standby,
@@ -332,5 +330,23 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     ...(handleDelegated === undefined
       ? {}
       : { handleDelegated: async (call, request, child) => encode(call, await handleDelegated(call, request, child)) }),
+  };
+}
+
+function encodeCredentialStore<Fact>(
+  { revokeHeld, ...store }: CredentialStore<Decision<Fact>>,
+  encode: DecisionEncoder<Fact>,
+): CredentialStore {
+  const encoded: CredentialStore = {
+    ...store,
+    revoke: async (call, keys) => encode(call, await store.revoke(call, keys)),
+  };
+  if (revokeHeld === undefined) return encoded;
+  return {
+    ...encoded,
+    revokeHeld: async (call, holders) => {
+      const start = await revokeHeld(call, holders);
+      return { ...start, decision: await encode(call, start.decision) };
+    },
   };
 }

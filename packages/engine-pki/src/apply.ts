@@ -19,6 +19,8 @@ import {
   crlConfigCodec,
   type ExpiryScan,
   expiryScanCodec,
+  type HolderRevocation,
+  holderRevocationCodec,
   type Issuer,
   issuerCodec,
   type PkiFact,
@@ -58,6 +60,8 @@ export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyC
       return applyTidy(state, fact, at);
     case 'expiryScanChanged':
       return applyExpiryScan(state, fact);
+    case 'holderRevocationAdvanced':
+      return applyHolderRevocation(state, fact, at);
     case 'issuersConfigured':
     case 'urlsConfigured':
     case 'crlConfigured':
@@ -95,6 +99,14 @@ export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyC
 function applyExpiryScan(state: WritableState, scan: ExpiryScan): undefined {
   state.put(key.expiryScanStorageKey, expiryScanCodec.encode(scan));
   state.wake(key.expiryScanStorageKey, scan.dueMs === 0 ? undefined : scan.dueMs);
+  return undefined;
+}
+
+function applyHolderRevocation(state: WritableState, job: HolderRevocation, at: FactApplyContext): undefined {
+  const jobKey = key.holderRevocationPrefix + job.id;
+  if (job.cursor === '') state.delete(jobKey);
+  else state.put(jobKey, holderRevocationCodec.encode({ ...job, startIndex: job.startIndex || at.index }));
+  state.wake(jobKey, job.cursor === '' ? undefined : at.timeMs);
   return undefined;
 }
 

@@ -38,9 +38,11 @@ import {
   certificatePrefix,
   crlSigningStorageKey,
   expiryScanStorageKey,
+  holderRevocationPrefix,
   rotationStorageKey,
   tidyStatusKey,
 } from './keys.ts';
+import { continueHolderRevocation } from './revocation/holder-revocation.ts';
 import { ocspRoutes } from './revocation/ocsp-responder.ts';
 import { readCrlRoutes, rotateCrlRoutes } from './revocation/read-crl.ts';
 import { revokeRoute } from './revocation/revoke-certificate.ts';
@@ -158,6 +160,7 @@ export const pki: Engine = defineEngine<PkiFact>({
     { prefix: crlSigningStorageKey, class: 'ca-rotation', isCalendar: true, firesAfterRollback: true },
     { prefix: 'acme/', class: 'exempt' },
     { prefix: certificatePrefix, class: 'exempt' },
+    { prefix: holderRevocationPrefix, class: 'exempt' },
   ],
   externalSystem: (job, state) => {
     if (job.kind !== 'due') return undefined;
@@ -173,6 +176,7 @@ export const pki: Engine = defineEngine<PkiFact>({
       return await withRevocationEvents(withCrlRotation(runScheduledRotation))(call, undefined);
     if (key.startsWith(bundleReportPrefix)) return expireBundleReport(call, key);
     if (key.startsWith(certificatePrefix)) return expireServiceCertificate(call, key);
+    if (key.startsWith(holderRevocationPrefix)) return await continueHolderRevocation(call, key);
     if (key === crlSigningStorageKey) return await signStoredCrls(call);
     if (key === expiryScanStorageKey) return await scanExpiringCertificates(call);
     return await (key === tidyStatusKey

@@ -2381,6 +2381,50 @@ export const certificateDeletedCodec: wire.MessageCodec<CertificateDeleted> = /*
   },
 );
 
+/**
+ * The progress of the revocation of the certificates that some entities have obtained from some roles. Used both in the
+ * log and in the state.
+ */
+export interface HolderRevocation {
+  /** A hash of the entities and the roles. */
+  readonly id: string;
+  readonly entityIds: readonly string[];
+  /** Each also stands for the roles whose names add a hyphen and a suffix. */
+  readonly roles: readonly string[];
+  /** The key of the certificate index at which the next step starts. Empty once the revocation has ended. */
+  readonly cursor: string;
+  /** The log index of the first step. Later certificates are spared. It is 0 in the fact of that step. */
+  readonly startIndex: number;
+}
+export const holderRevocationCodec: wire.MessageCodec<HolderRevocation> = /* @__PURE__ */ wire.createMessageCodec(
+  (reader) => {
+    const value: wire.Draft<HolderRevocation> = {
+      id: '',
+      entityIds: [],
+      roles: [],
+      cursor: '',
+      startIndex: 0,
+    };
+    while (!reader.isAtEnd)
+      switch (reader.nextField()) {
+        case 1: value.id = reader.readText(); break;
+        case 2: reader.readRepeatedText(value.entityIds); break;
+        case 3: reader.readRepeatedText(value.roles); break;
+        case 4: value.cursor = reader.readText(); break;
+        case 5: value.startIndex = reader.readUint(); break;
+        default: reader.skipField();
+      }
+    return value;
+  },
+  (writer, value) => {
+    writer.writeText(1, value.id);
+    writer.writeRepeatedText(2, value.entityIds);
+    writer.writeRepeatedText(3, value.roles);
+    writer.writeText(4, value.cursor);
+    writer.writeUint(5, value.startIndex);
+  },
+);
+
 export type PkiFact =
   | ({ readonly type: 'roleWritten' } & RoleWritten)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
@@ -2424,7 +2468,9 @@ export type PkiFact =
   | ({ readonly type: 'crlSigningAdvanced' } & CrlSigning)
   | ({ readonly type: 'childCertified' } & ChildCertified)
   | ({ readonly type: 'certificateRetained' } & CertificateRetained)
-  | ({ readonly type: 'certificateDeleted' } & CertificateDeleted);
+  | ({ readonly type: 'certificateDeleted' } & CertificateDeleted)
+  /** Since fact version 15. */
+  | ({ readonly type: 'holderRevocationAdvanced' } & HolderRevocation);
 export const pkiFacts: wire.Codec<PkiFact> = /* @__PURE__ */ wire.createFactCodec({
   roleWritten: [1, roleWrittenCodec],
   roleDeleted: [2, roleDeletedCodec],
@@ -2469,6 +2515,7 @@ export const pkiFacts: wire.Codec<PkiFact> = /* @__PURE__ */ wire.createFactCode
   childCertified: [42, childCertifiedCodec],
   certificateRetained: [43, certificateRetainedCodec],
   certificateDeleted: [44, certificateDeletedCodec],
+  holderRevocationAdvanced: [46, holderRevocationCodec],
 });
 
 /** An issued certificate, stored at `cert/<serial>`. */

@@ -33,6 +33,8 @@ export const tidyStatusKey = 'tidy';
  * job.
  */
 export const expiryScanStorageKey = 'expiry-scan';
+/** Storage prefix of the unfinished revocations of holders' certificates. A key also identifies the scheduled job. */
+export const holderRevocationPrefix = 'holder-revocation/';
 export const rotationConfigKey = 'config/rotation';
 /** Storage key of the progress of automatic CA rotation. It also identifies the scheduled job. */
 export const rotationStorageKey = 'rotation';

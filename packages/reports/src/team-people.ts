@@ -27,6 +27,10 @@ export type RemovedPerson = {
   readonly groups: readonly string[];
   readonly ended_requests: number;
   readonly revoked_leases: number;
+  /** `people/exposures` names them. */
+  readonly revoked_certificates: number;
+  /** True if the search stopped at a limit. The leader revokes any further certificates. */
+  readonly may_have_more_certificates: boolean;
   /** The names in the invitations that have ended: her own, or those that she wrote. */
   readonly ended_invitations: readonly string[];
   readonly is_login_deleted: boolean;

@@ -16,6 +16,7 @@ import {
 } from '../facts.generated.ts';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import { certificatePrefix, certificateStorageKey } from '../keys.ts';
+import { scanHeldCertificates, startHolderRevocation } from '../revocation/holder-revocation.ts';
 import { buildRevocationFact } from '../revocation/revoke-certificate.ts';
 import { listCertificateLinks } from './links.ts';
 
@@ -40,6 +41,11 @@ export const certificateStore: CredentialStore<Decision<PkiFact>> = {
     // With `auto_rebuild`, the revocations would otherwise be missing from the CRL until its next rebuild.
     return { facts: [...facts, { type: 'crlRotated' }], reply: {} };
   }),
+  async *scanHeld(call, holders) {
+    for await (const { serial, record } of scanHeldCertificates(call, holders))
+      yield { ...toCredential(call.mount, serial, record), revokedAtMs: record.revokedAtMs };
+  },
+  revokeHeld: startHolderRevocation,
   findLostCredential,
   findCertificate: ({ state, mount }, serial) => {
     const stored = state.get(certificateStorageKey(serial));

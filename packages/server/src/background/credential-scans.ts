@@ -130,7 +130,7 @@ export function findLeasedName(runtime: StateReader, { mount, payload }: Lease):
 }
 
 /** Returns a call that only reads a mount's credentials. */
-function createScanCall(runtime: EngineRunner, { now, signal }: ScanCall, mount: MountView): Call {
+export function createScanCall(runtime: EngineRunner, { now, signal }: ScanCall, mount: MountView): Call {
   return { ...runtime.createInternalCall(mount, now, signal), state: getScanState(runtime, mount.id) };
 }
 

@@ -2,11 +2,12 @@ import type { PathReport } from '@lockstep/reports/access-reports';
 import type { TeamExposures } from '@lockstep/reports/team-people';
 import { afterAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
+import { getAt } from '../../../support/get-at.ts';
 import type { TestClient } from '../../../support/test-client.ts';
 import { waitUntil } from '../../../support/wait.ts';
 import { grantPolicy } from '../../../support/tenants.fixture.ts';
 import { logInOnHost, rule } from '../../workloads/services/team.fixture.ts';
-import { createShop } from '../teams/teams.fixture.ts';
+import { createShop, setEnvironments } from '../teams/teams.fixture.ts';
 import { hire, password, remove, writeLeasingRole } from './people.fixture.ts';
 
 const node = await startTestNode();
@@ -16,6 +17,8 @@ await admin.write('sys/teams/billing', {});
 
 const put = (path: string, data: object, client = lead) => client.write(`secret/data/${path}`, { data });
 const listNames = (items: TeamExposures['replace']) => items.map(({ kind, name }) => `${kind} ${name}`);
+const isRevoked = async (serial: unknown, client = admin): Promise<boolean> =>
+  (await client.read(`pki/cert/${String(serial)}`, 'data.revocation_time')) !== 0;
 
 /** Invites a host, and logs in as it. */
 async function enrollHost(inviter: TestClient, group: string, name: string): Promise<TestClient> {
@@ -136,7 +139,7 @@ describe('a departure', () => {
     expect(await service.status('GET', 'secret/data/shop/staging/api')).toBe(200);
   });
 
-  test("lets a lead revoke her certificates, but only those of the team's roles", async () => {
+  test("revokes and lists her certificates, but only those of the team's roles", async () => {
     for (const role of ['shop-staging', 'billing-staging'])
       await admin.write(`pki/roles/${role}`, { allow_any_name: true, key_type: 'ec', ttl: '1h' });
     const pia = await hire(lead, 'pia');
@@ -148,13 +151,52 @@ describe('a departure', () => {
       await issue(pia, 'billing-staging'),
       await issue(member, 'shop-staging'),
     ];
-    const { id } = await remove(lead, 'pia');
+    const removed = await remove(lead, 'pia');
+    expect(removed).toMatchObject({ revoked_certificates: 1, may_have_more_certificates: false });
+    expect(await Promise.all(serials.map((serial) => isRevoked(serial)))).toEqual([true, false, false]);
+    const detail = expect.stringMatching(/^for a, revoked on \d{4}-/);
+    expect(removed.replace).toEqual([{ kind: 'certificate', name: `pki/cert/${serials[0]}`, detail }]);
+  });
+
+  test('revokes only the certificates of the environment that she loses', async () => {
+    await admin.write('pki/roles/shop-production-web', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+    const ria = await hire(lead, 'ria', { lead: true });
+    const serials: unknown[] = [];
+    for (const role of ['shop-production-web', 'shop-staging'])
+      serials.push(await ria.write(`pki/issue/${role}`, { common_name: 'a' }, 'data.serial_number'));
+    await lead.write('sys/teams/shop/people/remove', { name: 'ria', lead: true });
+    expect(await Promise.all(serials.map((serial) => isRevoked(serial)))).toEqual([true, false]);
+  });
+
+  test('leaves further certificates to the leader, and spares those that she obtains after her return', async () => {
+    const shop = await createShop(node, 'certificates');
+    await shop.admin.write('pki/roles/shop-dev', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+    const issue = () => shop.member.write('pki/issue/shop-dev', { common_name: 'a' }, 'data.serial_number');
+    for (let round = 0; round < 10; round++) await Promise.all(Array.from({ length: 30 }, issue));
+    expect(await shop.lead.write('sys/teams/shop/people/remove', { name: 'mia' })).toMatchObject({
+      revoked_certificates: 128,
+      may_have_more_certificates: true,
+    });
+    await shop.lead.write('sys/teams/shop/people/add', { name: 'mia' });
+    const later = await issue();
+    const countRevoked = async () => getAt(await shop.admin.send('LIST', 'pki/certs/revoked'), 'data.keys.length');
+    await expect.poll(countRevoked, { timeout: 20_000 }).toBe(300);
+    expect(await isRevoked(later, shop.admin)).toBe(false);
+  });
+
+  test("lets a lead revoke the members' certificates after a protection", async () => {
+    const shop = await createShop(node, 'protection');
+    await shop.admin.write('pki/roles/shop-staging', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+    const serials: unknown[] = [];
+    for (const person of [shop.member, shop.lead])
+      serials.push(await person.write('pki/issue/shop-staging', { common_name: 'a' }, 'data.serial_number'));
+    await setEnvironments(shop.lead, { staging: {} });
     const path = 'sys/teams/shop/people/revoke-certificates';
-    expect(await member.status('POST', path, { body: { id } })).toBe(403);
-    expect(await lead.write(path, { id })).toEqual({ revoked_certificates: 1 });
-    const times = await Promise.all(serials.map((serial) => admin.read(`pki/cert/${serial}`, 'data.revocation_time')));
-    expect(times.map((time) => time !== 0)).toEqual([true, false, false]);
-    expect(await lead.write(path, { id })).toEqual({ revoked_certificates: 0 });
+    const body = { environments: ['staging'] };
+    expect(await shop.member.status('POST', path, { body })).toBe(403);
+    expect(await shop.lead.write(path, body)).toEqual({ revoked_certificates: 1 });
+    expect(await Promise.all(serials.map((serial) => isRevoked(serial, shop.admin)))).toEqual([true, false]);
+    expect(await shop.lead.write(path, body)).toEqual({ revoked_certificates: 0 });
   });
 
   test('lists what a host that she invited has read, if that host has been removed', async () => {

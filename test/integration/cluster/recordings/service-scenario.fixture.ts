@@ -90,6 +90,16 @@ const teamFacts: readonly ServiceFact[] = [
 export const serviceCertificateFacts: readonly PkiFact[] = [
   { type: 'certificateRetained', serial: '5e', untilMs: 4_000_000_000_000 },
   { type: 'certificateDeleted', serial: '5e' },
+  ...['by/', ''].map(
+    (cursor): PkiFact => ({
+      type: 'holderRevocationAdvanced',
+      id: 'departure',
+      entityIds: ['gone'],
+      roles: ['shop-dev'],
+      cursor,
+      startIndex: 1,
+    }),
+  ),
 ];
 
 const forcedWrite = {

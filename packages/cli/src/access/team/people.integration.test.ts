@@ -85,9 +85,19 @@ test('a lead without sudo finds no outdated reader, and revokes the certificates
   await root('write pki/root/generate/internal common_name=Root key_type=ec');
   await root('write pki/roles/shop-dev allowed_domains=example.com allow_subdomains=true key_type=ec ttl=1h');
   const { out: serial } = await tom('write --field=serial_number pki/issue/shop-dev common_name=a.example.com');
-  const [, revoke = ''] = /certificates, run: lockstep (.*)/.exec((await lee('team remove shop tom')).out) ?? [];
-  expect((await lee(revoke)).out).toMatch(/revoked_certificates +1/);
+  const { out } = await lee('team remove shop tom');
+  expect(out).toContain('Revoked 1 certificate.');
+  expect(out).toContain(`Replace  pki/cert/${serial.trim()} (for a.example.com, revoked on `);
+  expect(out).not.toContain('To revoke');
   expect(Number((await root(`read --field=revocation_time pki/cert/${serial.trim()}`)).out)).toBeGreaterThan(0);
+});
+
+test('a protection prints the command that revokes the certificates of members', async () => {
+  const una = createShell();
+  await una(`login ${(await ann('team add shop una')).out.trim()} password=chosen-by-una`);
+  await una('write pki/issue/shop-dev common_name=b.example.com');
+  const [, revoke = ''] = /certificates, run: lockstep (.*)/.exec((await ann('team set shop dev --protect')).out) ?? [];
+  expect((await ann(revoke)).out).toMatch(/revoked_certificates +1/);
 });
 
 test('withdraws an invitation', async () => {

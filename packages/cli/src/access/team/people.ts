@@ -7,6 +7,7 @@ import { CliError } from '../../program/failure.ts';
 import { formatJson, formatPrintable } from '../../program/output.ts';
 import { requestInvitation } from '../../workloads/host/invitation.ts';
 import { decodeReport } from '../reports/read-report.ts';
+import { formatCount } from '../reports/report-text.ts';
 import { type Invitation, printInvitation, withInvitationOptions } from '../user/user.ts';
 import { formatExposures, readExposures, suggestRevocation } from './exposures.ts';
 import { parseTeamName } from './team-name.ts';
@@ -108,18 +109,19 @@ async function removePerson(
   if (format === 'json') return terminal.print(formatJson({ ...removed, ...exposures }));
   if (exposures === undefined) return;
   terminal.print(formatExposures(exposures, options.group === true ? 'its members' : name));
-  terminal.print(suggestRevocation(exposures, team, { id, environments }));
+  if (options.group === true) terminal.print(suggestRevocation(exposures, team, { id, environments }));
 }
 
 function describeRemoval(team: string, removed: RemovedPerson, { lead, env }: PersonOptions): string {
   const name = formatPrintable(removed.name);
   if (removed.id === '') return `Withdrew the invitation of ${name}.\n`;
   const place = lead === true ? `the leads of ${team}` : [env ?? [], team].flat().join(' of ');
-  const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? '' : 's'}`;
   const sentences = [
     removed.groups.length > 0 ? `Removed ${name} from ${place}.` : `${name} is not listed in ${place}.`,
-    removed.ended_requests > 0 && `Ended ${count(removed.ended_requests, 'request')} for temporary access.`,
-    removed.revoked_leases > 0 && `Revoking ${count(removed.revoked_leases, 'lease')}.`,
+    removed.ended_requests > 0 && `Ended ${formatCount(removed.ended_requests, 'request')} for temporary access.`,
+    removed.revoked_leases > 0 && `Revoking ${formatCount(removed.revoked_leases, 'lease')}.`,
+    removed.revoked_certificates > 0 && `Revoked ${formatCount(removed.revoked_certificates, 'certificate')}.`,
+    removed.may_have_more_certificates && 'Revoking any further certificates.',
     removed.ended_invitations.length > 0 && `Withdrew the invitations of ${removed.ended_invitations.join(', ')}.`,
     removed.is_login_deleted && 'Deleted the login.',
   ];

@@ -1,5 +1,5 @@
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
-import type { Call } from '@lockstep/contract/engine';
+import type { Call, Decision, MountView } from '@lockstep/contract/engine';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { tryRecordInBatches } from '../../../background/batches.ts';
@@ -84,7 +84,7 @@ export async function revokeMatching<Owner>(
 /**
  * Builds the facts that revoke credentials. A lease is only marked; the scheduler revokes it, fairly across tenants.
  */
-export async function buildRevocations(
+async function buildRevocations(
   runtime: EngineRunner,
   { now, signal }: Pick<Call, 'now' | 'signal'>,
   batch: readonly Credential[],
@@ -108,8 +108,19 @@ export async function buildRevocations(
       runtime.createInternalCall(view, now, signal),
       group.map(({ stored }) => stored.key),
     );
-    facts.push(...(decision.facts ?? []).map((fact) => ({ mount: view.id, factVersion, fact })));
-    facts.push(...buildEventFacts(view, decision.events, factVersion));
+    facts.push(...toFactRecords(view, decision, factVersion));
   }
   return facts;
+}
+
+/** Converts the decision of a mount's credential store, with its events. */
+export function toFactRecords(
+  view: MountView,
+  { facts = [], events }: Decision<Uint8Array>,
+  factVersion: number,
+): readonly FactRecord[] {
+  return [
+    ...facts.map((fact) => ({ mount: view.id, factVersion, fact })),
+    ...buildEventFacts(view, events, factVersion),
+  ];
 }

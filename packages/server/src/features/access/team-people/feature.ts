@@ -8,7 +8,8 @@
 //   ends when she stops being a lead (`../users/team-invitations.ts`).
 // - A lead can accept her own invitation. Its login therefore gets nothing outside the team until an administrator, or
 //   a lead of the other team, confirms who holds it (`auth/src/identity/unconfirmed-logins.ts`).
-// - A departure is one transaction, which also starts the revocation of her leases (`remove-person.ts`).
+// - A departure is one transaction, which also starts the revocation of her leases and certificates
+//   (`remove-person.ts`).
 // - Only an administrator removes the last lead.
 // - A list of exposures names only the team's own objects (`list-exposures.ts`).
 //

@@ -95,7 +95,7 @@ export async function listTeamExposures(
     const services = used.filter(({ kind }) => kind === 'service');
     const known = used.filter(({ kind }) => kind !== 'service');
     return {
-      replace: [known, copies, await listCertificates(search)].flatMap(sortByName),
+      replace: [known, copies, await listCertificates(search, search.entityIds.has(request.id))].flatMap(sortByName),
       review: [await listHosts(search), services, await listInvitedPeople(search)].flatMap(sortByName),
       gaps: [...gaps, ...copied.gaps.map((gap) => copyGapTexts[gap])],
     };
@@ -161,8 +161,8 @@ function describeUse({ runtime, call, scope }: Search, { kind, path, validUntilM
   return exists ? [{ kind, name, detail: '' }] : [];
 }
 
-const describeExpiry = (ms: number): string =>
-  Number.isFinite(ms) ? `, valid until ${new Date(ms).toISOString().slice(0, 10)}` : '';
+const formatDate = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
+const describeExpiry = (ms: number): string => (Number.isFinite(ms) ? `, valid until ${formatDate(ms)}` : '');
 
 /** Selects the versions from the oldest that they read to the newest that existed at their last use. */
 function toCopySource({ runtime, call, scope }: Search, { path, oldestWrittenMs, lastUsedMs }: Exposed): CopySource {
@@ -175,11 +175,13 @@ function toCopySource({ runtime, call, scope }: Search, { path, oldestWrittenMs,
   return { scope, path, versions: from === undefined || to === undefined ? 'all' : { from, to } };
 }
 
-async function listCertificates(search: Search): Promise<readonly TeamExposure[]> {
+/** @param includesRevoked - A person's removal has revoked her certificates, and a server may still use one. */
+async function listCertificates(search: Search, includesRevoked: boolean): Promise<readonly TeamExposure[]> {
   const found: TeamExposure[] = [];
-  for await (const { stored } of scanCertificates(search)) {
-    const { path, name, expiresMs } = stored;
-    found.push({ kind: 'certificate', name: `pki/${path}`, detail: `for ${name}${describeExpiry(expiresMs)}` });
+  for await (const { path, name, expiresMs, revokedAtMs } of scanCertificates(search)) {
+    if (revokedAtMs !== undefined && !includesRevoked) continue;
+    const state = revokedAtMs === undefined ? describeExpiry(expiresMs) : `, revoked on ${formatDate(revokedAtMs)}`;
+    found.push({ kind: 'certificate', name: `pki/${path}`, detail: `for ${name}${state}` });
   }
   return found;
 }

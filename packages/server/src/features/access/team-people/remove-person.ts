@@ -1,4 +1,5 @@
-// A removal is one transaction, which also marks her leases. The leader then revokes them, as it would after a crash.
+// A removal is one transaction, which also starts the revocation of her leases and certificates. The leader finishes
+// it, as it would after a crash.
 import { listAccessRequestIds, readAccessRequest } from '@lockstep/auth/identity/access-grants/records';
 import type { Entity, Group, IdentityFact } from '@lockstep/auth/identity/facts.generated';
 import { buildMembershipChange } from '@lockstep/auth/identity/membership-change';
@@ -24,6 +25,7 @@ import { getCallScope } from '../../../request/scope.ts';
 import { listDirectMemberIds } from '../../../request/teams/group-members.ts';
 import { buildChange, toEnded } from '../access-grants/changes.ts';
 import { findLeaseOwner, getLeasePath } from '../sources/lease-permission.ts';
+import { startRevocation } from './certificates.ts';
 import { listEntitiesNamed, requireAtMostOne, requireExternalGroup } from './find-person.ts';
 import { listTeamInvitations } from './list-people.ts';
 import { isOwnedPath, type PersonSelector, selectGroup, type TeamGroups } from './team-groups.ts';
@@ -40,6 +42,8 @@ const nothingRemoved = {
   groups: [],
   ended_requests: 0,
   revoked_leases: 0,
+  revoked_certificates: 0,
+  may_have_more_certificates: false,
   ended_invitations: [],
   is_login_deleted: false,
 } as const;
@@ -151,13 +155,19 @@ async function removeEntity(removal: Removal, entity: Entity): Promise<Decision<
   const invitations = only === undefined || request.lead ? await listTeamInvitations(runtime, call, team) : [];
   const withdrawn = invitations.filter(({ teamOrigin }) => teamOrigin?.inviterId === entity.id).map(({ name }) => name);
   const requests = new NestedRequests(runtime, call);
-  const leaseIds = await listLeaseIds(removal, entity, summary.environments);
+  const { environments } = summary;
+  // A former lead of a team without a protected environment loses no role.
+  const losesRoles = only === undefined || environments.length > 0;
+  const entityIds = new Set([entity.id, ...entity.mergedIds]);
+  const certificates = losesRoles ? await startRevocation({ runtime, call, team, environments, entityIds }) : undefined;
+  const leaseIds = losesRoles ? await listLeaseIds(removal, entity, environments) : [];
   if (leaseIds.length > 0)
     requests.record(requests.scope.mounts.lease, leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: leaseIds }));
   const loginPath = only === undefined ? await findDisposableLogin(requests, team, entity) : undefined;
   if (loginPath !== undefined) await requests.delete(loginPath);
   const data: RemovedPerson = {
     ...summary,
+    ...certificates?.summary,
     ended_requests: ends.length,
     revoked_leases: leaseIds.length,
     ended_invitations: withdrawn,
@@ -170,7 +180,11 @@ async function removeEntity(removal: Removal, entity: Entity): Promise<Decision<
       ...withdrawn.map((name): IdentityFact => ({ type: 'userInvitationRemoved', name })),
       ...(loginPath === undefined ? [] : [{ type: 'entityRemoved', id: entity.id } as const]),
     ],
-    parentFacts: [...ends.flatMap((end) => end.parentFacts), ...(await requests.finish())],
+    parentFacts: [
+      ...ends.flatMap((end) => end.parentFacts),
+      ...(certificates?.facts ?? []),
+      ...(await requests.finish()),
+    ],
     events: ends.flatMap((end) => end.events),
     reply: { data, warnings: describeRemainingMemberships(removal, entity) },
   };
@@ -185,11 +199,10 @@ function endAccessRequests({ call, team }: Removal, entity: Entity): readonly Re
 
 /** Lists the leases that her own tokens have from the roles of the team, or of some of its environments. */
 async function listLeaseIds(
-  { runtime, call, team, only }: Removal,
+  { runtime, call, team }: Removal,
   entity: Entity,
   environments: readonly string[],
 ): Promise<readonly string[]> {
-  if (only !== undefined && environments.length === 0) return [];
   const scope = getCallScope(call);
   const ids: string[] = [];
   for (const folder of leasingFolders)

@@ -118,7 +118,7 @@ export function createTeamPeopleRoutes(
       route.reviewed({
         operation: 'write',
         path: 'teams/:team/people/remove',
-        summary: 'Remove a person from a team, end her temporary access, and revoke her leases',
+        summary: 'Remove a person from a team, end her temporary access, and revoke her leases and certificates',
         fields: removeFields,
         rejectsUnknownFields: true,
         isPriority: true,
@@ -139,7 +139,7 @@ export function createTeamPeopleRoutes(
       route.reviewed({
         operation: 'write',
         path: 'teams/:team/people/revoke-certificates',
-        summary: "Revoke the certificates that people have obtained from the team's roles",
+        summary: "Revoke the certificates of a removed group's people, or of members after a protection",
         fields: exposureFields,
         rejectsUnknownFields: true,
         allowedWhenDiskFull: true,
