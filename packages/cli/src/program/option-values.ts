@@ -17,6 +17,11 @@ export function collectRepeatedOption(value: string, before: readonly string[] |
   return [...(before ?? []), value];
 }
 
+/** Refuses the empty value that an unset shell variable gives, where it would mean that the option is absent. */
+export function requireNonEmptyOption(option: string, value: string | undefined): void {
+  if (value === '') throw createLocalError(`${option} must not be empty`, 'Give a value, or omit the option.');
+}
+
 /** Parses `key=value` options into an object. */
 export function parseKeyValueOptions(pairs: readonly string[]): { [key: string]: string } {
   return Object.fromEntries(

@@ -5,6 +5,7 @@ import type { ServicePlace } from '@lockstep/reports/service-reports';
 import type { EnvironmentSettings } from '@lockstep/reports/team-reports';
 import { type EnvironmentName, listOwnPlaces } from '@lockstep/service/team-names';
 import { createLocalError } from '../../program/failure.ts';
+import { requireNonEmptyOption } from '../../program/option-values.ts';
 
 export interface EnvironmentOptions {
   readonly open?: boolean;
@@ -63,6 +64,7 @@ function listGivenPlaces({
   gitlab = [],
   mount,
 }: EnvironmentOptions): readonly ServicePlace[] {
+  for (const place of kubernetes) requireNonEmptyOption('--kubernetes', place);
   const logins = [
     ...kubernetes.map((place) => ({ kubernetes: place.includes('/') ? place : `${place}/*` })),
     ...github.map((job) => ({ github: parseJob('--github', job) })),

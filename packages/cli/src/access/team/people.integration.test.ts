@@ -100,6 +100,16 @@ test('a protection prints the command that revokes the certificates of members',
   expect((await ann(revoke)).out).toMatch(/revoked_certificates +1/);
 });
 
+test('refuses an empty option, which an unset variable gives', async () => {
+  for (const line of [
+    'team add shop wes --env=',
+    'team remove shop una --env=',
+    'team remove shop una --auth-mount=',
+    'team set shop dev --kubernetes=',
+  ])
+    expect(await ann(line)).toMatchObject({ code: 1, err: expect.stringContaining('must not be empty') });
+});
+
 test('withdraws an invitation', async () => {
   const { out } = await ann('team add shop deploy --env production');
   expect((await ann('team remove shop deploy')).out).toBe('Withdrew the invitation of deploy.\n');

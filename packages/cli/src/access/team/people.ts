@@ -4,6 +4,7 @@ import { getTeamPath } from '@lockstep/service/team-names';
 import { type Command, Option } from 'commander';
 import { command, type CommandSession, type SessionFactory } from '../../program/command.ts';
 import { CliError } from '../../program/failure.ts';
+import { requireNonEmptyOption } from '../../program/option-values.ts';
 import { formatJson, formatPrintable } from '../../program/output.ts';
 import { requestInvitation } from '../../workloads/host/invitation.ts';
 import { decodeReport } from '../reports/read-report.ts';
@@ -60,13 +61,11 @@ function withPersonArguments(base: Command): Command {
     .option('--auth-mount <path>', 'take the name as that of a login at this auth method, such as oidc');
 }
 
-const toFields = (name: string, { lead, env, group, authMount }: PersonOptions) => ({
-  name,
-  lead,
-  environment: env,
-  group,
-  auth_mount: authMount,
-});
+function toFields(name: string, { lead, env, group, authMount }: PersonOptions) {
+  requireNonEmptyOption('--env', env);
+  requireNonEmptyOption('--auth-mount', authMount);
+  return { name, lead, environment: env, group, auth_mount: authMount };
+}
 
 async function addPerson(session: CommandSession, team: string, name: string, options: PersonOptions): Promise<void> {
   const { format, terminal } = session;
