@@ -27,5 +27,7 @@ test("a removal revokes the leases and certificates although the leader crashes 
   await follower.waitUntilServing();
   const hasLeases = async () => (await admin.status('LIST', 'sys/leases/lookup/pki/issue/shop-dev')) !== 404;
   await waitUntil(async () => !(await hasLeases()), 'the revocations');
-  await expect.poll(() => admin.read('pki/certs/revoked?list=true', 'data.keys'), { timeout: 20_000 }).toHaveLength(600);
+  await expect
+    .poll(() => admin.read('pki/certs/revoked?list=true', 'data.keys'), { timeout: 20_000 })
+    .toHaveLength(600);
 });

@@ -55,7 +55,9 @@ export async function addPerson(
     const decision = join(runtime, call, { name, id }, group);
     const person = decision.facts === undefined ? undefined : await findPersonWithoutRoom(runtime, scope, id);
     if (person === undefined) return decision;
-    throw createRefusal(`"${formatPersonName(runtime, scope, person)}" of that group is in too many teams to join another`);
+    throw createRefusal(
+      `"${formatPersonName(runtime, scope, person)}" of that group is in too many teams to join another`,
+    );
   }
 
   // Anyone may be able to choose a name at another mount, so such a login counts only if the lead names its mount.
