@@ -1,11 +1,12 @@
 import { NamespaceId } from '@lockstep/contract/ids';
+import type { JsonObject } from '@lockstep/contract/json';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { policyFacts } from '@lockstep/policy/facts.generated';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import { grantPolicy, logInNewUser } from '../../../support/tenants.fixture.ts';
-import { job, rule } from '../../workloads/services/team.fixture.ts';
+import { job, logInAsHost, logInOnHost, rule } from '../../workloads/services/team.fixture.ts';
 import { changeMembers, createShop, defaultEnvironments, readEntityId, setEnvironments } from './teams.fixture.ts';
 
 const node = await startTestNode();
@@ -21,16 +22,16 @@ test('gives a new team two open environments and a protected one', async () => {
   });
 });
 
-test('makes the founder a lead, and lists to each person only her teams', async () => {
-  const { session: founder } = await logInNewUser(admin, 'founder', ['admin']);
-  await founder.write('sys/teams/mail', {});
-  expect(await founder.send('LIST', 'sys/teams')).toMatchObject({
+test('makes the caller the first lead, and lists to each person only her teams', async () => {
+  const { session: firstLead } = await logInNewUser(admin, 'ada', ['admin']);
+  await firstLead.write('sys/teams/mail', {});
+  expect(await firstLead.send('LIST', 'sys/teams')).toMatchObject({
     data: { keys: ['mail', 'shop'], key_info: { mail: { role: 'lead', outdated: [] }, shop: { role: null } } },
   });
   expect(await member.send('LIST', 'sys/teams')).toMatchObject({
     data: { keys: ['shop'], key_info: { shop: { role: 'member' } } },
   });
-  await founder.send('DELETE', 'sys/teams/mail');
+  await firstLead.send('DELETE', 'sys/teams/mail');
   for (const path of ['identity/group/name/mail-leads', 'sys/policy/team/mail-dev', 'sys/service-owners/mail-dev'])
     expect(await admin.status('GET', path), path).toBe(404);
 });
@@ -216,4 +217,20 @@ test('deletes an environment only without services and hosts, and keeps its secr
   await expect.poll(() => setEnvironments(lead, {}), { timeout: 10_000 }).toMatch(/^200/);
   expect(await lead.status('GET', 'secret/data/shop/qa/a')).toBe(403);
   expect(await admin.read('secret/data/shop/qa/a', 'data.data')).toEqual({ a: 'b' });
+});
+
+test("applies a service's default owner and place in a report of impact", async () => {
+  const shop = await createShop(node, 'impact');
+  const path = 'sys/services/shop-dev-api';
+  await shop.member.write('secret/data/shop/dev/api', { data: { KEY: 'value' } });
+  await shop.member.write(path, { env_from: ['secret/shop/dev/api'] });
+  const service = await logInOnHost(await logInAsHost(shop.admin, 'shop-dev'), 'shop-dev', 'shop-dev-api');
+  await service.read('secret/data/shop/dev/api');
+  const report = (fields: JsonObject) =>
+    shop.member.write('sys/access/impact', { changes: [{ operation: 'write', path, fields }] });
+  expect(await report({ env_from: ['secret/shop/dev/api'] })).toMatchObject({
+    unevaluated: [],
+    impacted: { total: 0 },
+  });
+  expect(await report({ owner: null })).toMatchObject({ unevaluated: [], impacted: { total: 1 } });
 });
