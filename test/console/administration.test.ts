@@ -19,6 +19,7 @@ import {
   openBrowser,
   openConsolePage,
   openSeparateConsolePage,
+  closeOnlyCopy,
 } from './browser.ts';
 
 const executable = findChromium();
@@ -106,7 +107,7 @@ async function setUpCa(page: Page, mount: string, signer = '') {
   await fill(page, { Name: 'www.shop.example.org', TTL: '1h' });
   await press(page, 'Issue');
   const pems = (await copy(page, 'the certificate and its chain')).split(/(?=-----BEGIN)/);
-  await press(page, 'Done');
+  await closeOnlyCopy(page);
   return { chain: pems.map((pem) => new X509Certificate(pem)), yaml: await readClusterFile(page) };
 }
 
@@ -211,7 +212,7 @@ describe('generated forms', () => {
       .getByRole('dialog')
       .getByText(/unknown policy.*ops/)
       .waitFor();
-    await press(page, 'Done');
+    await closeOnlyCopy(page);
     await follow(page, 'ada');
     await fill(page, { 'Token TTL': '90m' });
     const saving = page.waitForRequest((request) => request.method() === 'POST' && request.url().endsWith('/ada'));
@@ -484,7 +485,7 @@ describe('namespaces', () => {
     await press(page, 'Lock');
     await press(page.getByRole('dialog'), 'Lock');
     const key = await copy(page, 'the unlock key');
-    await press(page, 'Done');
+    await closeOnlyCopy(page);
     await press(page, 'Namespace root');
     await fill(page, { 'Full path': 'lab' });
     await press(page, 'Switch');

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
+import { hasPrecondition } from './exempt-paths.ts';
 
 const chromiumPaths = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
 
@@ -26,6 +27,15 @@ export async function openConsolePage(context: BrowserContext, address: string):
   page.on('console', (line) => {
     if (line.type() === 'error' && !line.text().startsWith('Failed to load resource')) errors.push(line.text());
   });
+  page.on('request', (request) => {
+    if (hasPrecondition(request)) return;
+    const message = `${request.method()} ${request.url()} has no precondition`;
+    errors.push(message);
+    // An uncaught exception also fails a test that does not look at `errors`.
+    queueMicrotask(() => {
+      throw new Error(message);
+    });
+  });
   await page.goto(`${address}/ui/`);
   return { page, errors };
 }
@@ -36,6 +46,12 @@ export async function openSeparateConsolePage(browser: Browser, address: string)
   const context = await browser.newContext({ ignoreHTTPSErrors: true, locale: 'en-GB', permissions });
   context.setDefaultTimeout(60_000);
   return await openConsolePage(context, address);
+}
+
+/** Closes a dialog that shows the only copy of something. */
+export async function closeOnlyCopy(page: Page): Promise<void> {
+  await page.getByRole('button', { name: 'Done', exact: true }).press('Enter');
+  await page.getByRole('button', { name: 'Close for good' }).press('Enter');
 }
 
 export async function chooseUnlistedMethod(page: Page, name: string): Promise<void> {

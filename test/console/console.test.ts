@@ -15,6 +15,7 @@ import {
   openConsolePage,
   openSeparateConsolePage,
   logInWithPassword,
+  closeOnlyCopy,
 } from './browser.ts';
 import { seedCluster } from './seed-cluster.ts';
 
@@ -243,6 +244,7 @@ describe('other pages', () => {
     await open(page, '#/credentials?below=database/creds/app/');
     await lease.getByRole('button', { name: 'Renew' }).click();
     await lease.getByRole('button', { name: 'Revoke' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Revoke' }).click();
     await page.getByText('No active leases').waitFor();
   });
 
@@ -273,7 +275,7 @@ describe('other pages', () => {
     await page.getByRole('dialog').getByRole('button', { name: 'Issue' }).click();
     await page.getByRole('heading', { name: 'Certificate issued' }).waitFor();
     const serial = await page.getByRole('dialog').locator('code').innerText();
-    await page.getByRole('button', { name: 'Done' }).click();
+    await closeOnlyCopy(page);
     await page
       .getByRole('row', { name: `shop.example.com ${serial}` })
       .getByRole('button', { name: 'Revoke' })

@@ -3,7 +3,14 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
-import { type ConsolePage, findChromium, logIn, openBrowser, openSeparateConsolePage } from './browser.ts';
+import {
+  type ConsolePage,
+  findChromium,
+  logIn,
+  openBrowser,
+  openSeparateConsolePage,
+  closeOnlyCopy,
+} from './browser.ts';
 
 const executable = findChromium();
 let node: TestNode;
@@ -69,18 +76,19 @@ async function save(page: Page, label: string, value: string): Promise<void> {
   await page.getByText('The settings are saved').waitFor();
 }
 
-browserTest('saves a return to the old value while the first save is being reloaded', async (page) => {
+browserTest('saves a return to the old value after a save', async (page) => {
   const path = await openQuotas(page, 'reverted');
-  const release = await holdReads(page, path);
   await save(page, 'Max mounts', '5');
   await save(page, 'Max mounts', '3');
-  await release();
   expect(await call('GET', path)).toMatchObject({ max_mounts: 3 });
 });
 
 browserTest('shows a saved value in the cluster file while it is being reloaded', async (page) => {
   const release = await holdReads(page, await openQuotas(page, 'previewed'));
-  await save(page, 'Max mounts', '5');
+  await page.getByLabel('Max mounts').fill('5');
+  const response = page.waitForResponse((one) => one.request().method() === 'POST');
+  await press(page, 'Save');
+  await response;
   await page.locator('summary', { hasText: 'Cluster file' }).press('Enter');
   const yaml = await page.getByLabel('Cluster file YAML').innerText();
   await release();
@@ -92,6 +100,9 @@ browserTest("does not send a saved input again over someone else's change", asyn
   // The stored value stays 3, so the reload brings no change.
   await save(page, 'Max mounts', '03');
   await call('POST', path, { max_mounts: 9 });
+  await page.getByLabel('Max leases').fill('7');
+  await press(page, 'Save');
+  await page.getByRole('alert').getByText('someone else has changed Max mounts').waitFor();
   await save(page, 'Max leases', '7');
   expect(await call('GET', path)).toMatchObject({ max_mounts: 9, max_leases: 7 });
 });
@@ -118,7 +129,7 @@ browserTest('returns the focus to the Issue button after a certificate is issued
   await press(page, 'Issue');
   await page.getByLabel('Name', { exact: true }).fill('web.example.com');
   await page.keyboard.press('Enter');
-  await press(page, 'Done');
+  await closeOnlyCopy(page);
   await page.getByRole('row', { name: /web.example.com/ }).waitFor();
   expect(await page.locator('button:focus').allInnerTexts()).toEqual(['Issue']);
 });

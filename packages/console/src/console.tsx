@@ -19,6 +19,7 @@ import { useInvitation } from './api/use-invitation.ts';
 import { useHandover } from './api/use-handover.ts';
 import { HandoverPage } from './pages/handover.tsx';
 import { InvitationPage } from './pages/invitation.tsx';
+import { DraftContext, useDraftStore } from './forms/use-draft.ts';
 
 const pollIntervalMs = 3_000;
 
@@ -36,6 +37,7 @@ export function Console(): JSX.Element {
 
   const [authorization] = useState(() => parseAuthorizationRequest(new URL(location.href)));
   const [state, { start, update, end }] = useLogin(isNodeReady, authorization === undefined);
+  const drafts = useDraftStore(state.kind === 'logged-in' ? state.login : undefined);
   const [invitation, discardInvitation] = useInvitation();
   const [handover, discardHandover] = useHandover();
   const selected = useSelectedNamespace();
@@ -84,7 +86,9 @@ export function Console(): JSX.Element {
   if (session === undefined) return <p class="connecting">Connecting …</p>;
   return (
     <SessionContext.Provider value={session}>
-      <Layout isWaiting={isWaiting} onTokenRenewed={update} />
+      <DraftContext.Provider value={drafts}>
+        <Layout isWaiting={isWaiting} onTokenRenewed={update} />
+      </DraftContext.Provider>
     </SessionContext.Provider>
   );
 }

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState, useContext } from 'preact/hooks';
 import { type JsonObject, asObject, asString } from './api/fields.ts';
 import { unrestricted } from './api/permissions.ts';
 import { SessionContext, useSession } from './api/session.ts';
@@ -17,7 +17,10 @@ import {
 import { ClusterLogo, type ClusterLogoMember } from './components/cluster-logo.tsx';
 import { EmptyState } from './components/notices.tsx';
 import { SessionPanel } from './components/session-panel.tsx';
-import { navigate, buildLink, type HashRoute, selectNamespace, useHashRoute } from './router.ts';
+import { navigate, buildLink, type HashRoute, selectNamespace, useHashRoute, useReloadCount } from './router.ts';
+import { useWarnings, WarningContext } from './api/use-warnings.ts';
+import { ServerWarnings } from './components/server-warnings.tsx';
+import { DraftContext } from './forms/use-draft.ts';
 
 const pollIntervalMs = 3_000;
 const unknownAccess: Access = { ...unrestricted, mounts: [], teams: [], isTeamOnly: false, usesAccessRequests: true };
@@ -40,13 +43,17 @@ export function Layout(props: LayoutProps): JSX.Element {
   }, [[route.section, ...route.parts].join('/')]);
   // After a failure, as in a locked namespace, each page reports its own error.
   const access = query.kind === 'loading' ? undefined : query.kind === 'loaded' ? query.value : unknownAccess;
+  const [request, warnings] = useWarnings(session.request);
+  useLayoutEffect(() => warnings.clear('reads'), [session.namespace, location.hash]);
   const restricted = useMemo(() => {
     const { mounts, teams, usesAccessRequests, ...permissions } = access ?? unknownAccess;
-    return { ...session, permissions, mounts, teams, usesAccessRequests };
+    return { ...session, request, permissions, mounts, teams, usesAccessRequests };
   }, [session, access]);
   return (
     <SessionContext.Provider value={restricted}>
-      <Frame {...props} route={route} access={access} />
+      <WarningContext.Provider value={warnings}>
+        <Frame {...props} route={route} access={access} />
+      </WarningContext.Provider>
     </SessionContext.Provider>
   );
 }
@@ -67,6 +74,7 @@ function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.El
     access !== undefined &&
     !(access.isTeamOnly && item.isOutsideTeams === true) &&
     item.isOffered?.(access) !== false;
+  const reloadCount = useReloadCount();
   const isSearching = route.section === 'find';
   const heading = useRef<HTMLElement>(null);
   const routeKey = [namespace, route.section, ...route.parts].join('/');
@@ -100,6 +108,7 @@ function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.El
         </button>
         <SearchBox query={isSearching ? (route.query.get('q') ?? '') : ''} />
         <Navigation active={active} isListed={isListed} />
+        <UnsavedInputButton />
         <SessionPanel onTokenRenewed={onTokenRenewed} />
       </header>
       <main id="page" ref={heading} tabIndex={-1}>
@@ -108,8 +117,11 @@ function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.El
             The cluster is electing a leader, or this node is unreachable. Retrying automatically.
           </p>
         ) : null}
-        {/* The key discards the data and the unsaved input of another namespace. */}
-        {isAvailable(active) && access !== undefined ? <active.Page key={namespace} {...route} /> : null}
+        <ServerWarnings />
+        {/* The key discards the data of another namespace, or from before a reload. */}
+        {isAvailable(active) && access !== undefined ? (
+          <active.Page key={`${namespace} ${reloadCount}`} {...route} />
+        ) : null}
         {isAvailable(active) ? null : <RootOnlyPage name={active.name ?? ''} />}
       </main>
     </div>
@@ -134,6 +146,19 @@ function Navigation(props: { readonly active: Section; readonly isListed: (item:
         </div>
       ))}
     </nav>
+  );
+}
+
+/** Leads to the oldest unsaved input on another page. */
+function UnsavedInputButton(): JSX.Element | null {
+  const { drafts } = useContext(DraftContext);
+  const { namespace } = useSession();
+  const draft = [...drafts.values()].find((one) => one.namespace !== namespace || one.link !== location.hash);
+  if (draft === undefined) return null;
+  return (
+    <button type="button" class="quiet" onClick={() => selectNamespace(draft.namespace, draft.link)}>
+      Return to unfinished input
+    </button>
   );
 }
 

@@ -11,7 +11,9 @@ import './style/services.css';
 import { render } from 'preact';
 import { handleOidcCallback } from './api/oidc.ts';
 import { Console } from './console.tsx';
+import { ignoreRepeatedInput } from './components/repeated-input.ts';
 
+ignoreRepeatedInput();
 const root = document.getElementById('console');
 // The OIDC popup only forwards its callback and closes, so do not render the console in it.
 if (root !== null && !handleOidcCallback()) render(<Console />, root);

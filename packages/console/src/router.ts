@@ -70,8 +70,28 @@ export function useSecretLink<T>(
   return [value, () => setValue(undefined)];
 }
 
+/** Opens a page. If it is already open, it reads its data again, so that a repeated search is a new search. */
 export function navigate(link: string): void {
-  location.hash = link;
+  if (new URL(link, location.href).hash === location.hash) reloadPage();
+  else location.hash = link;
+}
+
+const reloadEvent = 'lockstep-reload';
+
+/** Renders the current page anew, without its old data. Unlike the browser's reload, it keeps unsaved input. */
+export function reloadPage(): void {
+  dispatchEvent(new Event(reloadEvent));
+}
+
+/** Counts the calls of {@link reloadPage}. */
+export function useReloadCount(): number {
+  const [count, setCount] = useState(0);
+  useLayoutEffect(() => {
+    const onReload = (): void => setCount((earlier) => earlier + 1);
+    addEventListener(reloadEvent, onReload);
+    return () => removeEventListener(reloadEvent, onReload);
+  }, []);
+  return count;
 }
 
 /** Returns the namespace that the page's URL selects. As in Vault's UI, it is the query parameter `namespace`. */

@@ -42,7 +42,7 @@ export async function readReport<Name extends ReportName>(
 ): Promise<ReportRoutes[Name]['report']> {
   const query = Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, asString(value)]));
   const { data } = await request(`sys/access/${name}`, {
-    ...(postedReports.includes(name) ? { method: 'POST', body: fields } : { query }),
+    ...(postedReports.includes(name) ? { method: 'POST', precondition: { exempt: 'query' }, body: fields } : { query }),
     signal: AbortSignal.any([AbortSignal.timeout(reportTimeoutMs), ...(signal === undefined ? [] : [signal])]),
   });
   return data as ReportRoutes[Name]['report'];

@@ -26,13 +26,18 @@ export async function callContainment<Name extends keyof Routes>(
   request: Requester,
   name: Name,
   body: Routes[Name]['request'],
-): Promise<{ readonly data: Routes[Name]['response']; readonly warnings: readonly string[] }> {
-  const { data, warnings } = await request(`sys/containment/${name}`, { method: 'POST', body });
-  return { data: data as Routes[Name]['response'], warnings };
+): Promise<Routes[Name]['response']> {
+  const exempt = name === 'status' ? 'query' : 'operation';
+  const { data } = await request(`sys/containment/${name}`, { method: 'POST', precondition: { exempt }, body });
+  return data as Routes[Name]['response'];
 }
 
 export async function previewContainment(request: Requester, body: ContainRequest): Promise<ContainmentPreview> {
-  const { data } = await request('sys/containment/contain', { method: 'POST', body: { ...body, dry_run: true } });
+  const { data } = await request('sys/containment/contain', {
+    method: 'POST',
+    precondition: { exempt: 'query' },
+    body: { ...body, dry_run: true },
+  });
   return data as ContainmentPreview;
 }
 
@@ -54,7 +59,7 @@ export async function readStatusPage(
   principal: string,
   offset: number,
 ): Promise<ContainmentStatus> {
-  return (await callContainment(request, 'status', { principal, offset, limit: itemsPerRequestMax })).data;
+  return await callContainment(request, 'status', { principal, offset, limit: itemsPerRequestMax });
 }
 
 const pagedLists = ['valid_elsewhere', 'replace', 'review'] as const;
@@ -81,7 +86,11 @@ export async function rotateAccounts(request: Requester, principal: string): Pro
       if (rotation === null) throw new ApiError(404, describeMissingRotation(kind));
       const warnings: string[] = [];
       for (let done = 0; done < rotation.count; done++) {
-        const response = await request(encodePath(namespace + rotation.path), { method: 'POST' });
+        const response = await request(encodePath(namespace + rotation.path), {
+          method: 'POST',
+          precondition: { exempt: 'operation' },
+          showsOwnWarnings: true,
+        });
         warnings.push(...response.warnings);
       }
       outcomes.push(...describeRotation(item, warnings));

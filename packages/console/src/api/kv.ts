@@ -1,10 +1,11 @@
 import { words } from '@lockstep/contract/command-line';
-import { isReference, resolveEditableSecret, toEditableSecret } from '@lockstep/service/editable-secret';
+import { isReference, resolveEditableSecret } from '@lockstep/service/editable-secret';
 import { formatCommand } from './command-line.ts';
 import { ApiError, encodePath, hasStatus } from './request.ts';
 import { type JsonObject, asObject, asStringArray, asNumber, asString } from './fields.ts';
 import { isNamePattern } from './permissions.ts';
 import type { Session } from './session.ts';
+import type { SeenState } from './precondition.ts';
 
 /** A KV mount. `path` has no trailing slash. */
 export interface KvMount {
@@ -120,6 +121,7 @@ export interface SecretHistory {
   readonly customMetadata: JsonObject;
   /** The time at which a new version is due, or NaN. */
   readonly nextRotationMs: number;
+  readonly state: SeenState;
 }
 
 export async function readSecretHistory(
@@ -128,7 +130,7 @@ export async function readSecretHistory(
   name: string,
   signal?: AbortSignal,
 ): Promise<SecretHistory> {
-  const { data } = await session.request(buildKvApiPath(mount, 'metadata', name), { signal });
+  const { data, state } = await session.request(buildKvApiPath(mount, 'metadata', name), { signal });
   const versions = Object.entries(asObject(data['versions'])).map(([number, info]) => {
     const version = asObject(info);
     const { actor, entity_id: entityId } = asObject(version['created_by']);
@@ -145,6 +147,7 @@ export async function readSecretHistory(
     current: asNumber(data['current_version']),
     customMetadata: asObject(data['custom_metadata']),
     nextRotationMs: Date.parse(asString(data['next_rotation_time'])),
+    state,
   };
 }
 
@@ -154,10 +157,13 @@ export interface SecretValue {
   readonly references: { readonly [name: string]: string };
   /** Version number, or 0 on an unversioned mount. */
   readonly version: number;
+  /** False if the version is deleted or was never written. It then has no fields. */
+  readonly isLive: boolean;
+  readonly state: SeenState;
 }
 
 interface ReadOptions {
-  readonly version?: number;
+  readonly version?: number | undefined;
   /** Has no effect if a policy forbids that parameter. */
   readonly withReferences?: true;
   readonly signal?: AbortSignal;
@@ -172,27 +178,38 @@ export async function readSecret(
 ): Promise<SecretValue> {
   const read = (references?: 'true') =>
     session.request(buildKvApiPath(mount, 'data', name), { query: { version, references }, signal });
-  if (!mount.isVersioned) return { fields: (await read()).data, references: {}, version: 0 };
-  const { data } = await read(withReferences && 'true').catch((error: unknown) => {
-    if (withReferences && hasStatus(error, 403)) return read();
-    throw error;
-  });
+  const { data, state } = await read(mount.isVersioned ? withReferences && 'true' : undefined).catch(
+    (error: unknown) => {
+      if (mount.isVersioned && withReferences && hasStatus(error, 403)) return read();
+      throw error;
+    },
+  );
+  if (!mount.isVersioned) return { fields: data, references: {}, version: 0, isLive: true, state };
   const templates = Object.entries(asObject(data['references'])).map(([field, text]) => [field, asString(text)]);
   return {
     fields: asObject(data['data']),
     references: Object.fromEntries(templates),
     version: asNumber(asObject(data['metadata'])['version']),
+    isLive: true,
+    state,
   };
 }
 
-/** Reads the value that a write would replace. A missing or deleted secret has no fields. */
-export async function readLatestSecret(session: Session, mount: KvMount, name: string): Promise<SecretValue> {
-  return await readSecret(session, mount, name, { withReferences: true }).catch((error: unknown): SecretValue => {
-    if (!(error instanceof ApiError) || error.status !== 404) throw error;
-    // The response for a deleted secret has the version that check-and-set needs.
-    const version = asNumber(asObject(asObject(error.body['data'])['metadata'])['version']);
-    return { fields: {}, references: {}, version };
-  });
+/** Reads a secret with its references, by default the version that a write would replace. It may be absent. */
+export async function findSecret(
+  session: Session,
+  mount: KvMount,
+  name: string,
+  options: ReadOptions = {},
+): Promise<SecretValue> {
+  return await readSecret(session, mount, name, { ...options, withReferences: true }).catch(
+    (error: unknown): SecretValue => {
+      if (!(error instanceof ApiError) || error.status !== 404) throw error;
+      // The response for a deleted secret has the version that check-and-set needs.
+      const version = asNumber(asObject(asObject(error.body['data'])['metadata'])['version']);
+      return { fields: {}, references: {}, version, isLive: false, state: error.state };
+    },
+  );
 }
 
 /** Builds the CLI command that reads a secret. */
@@ -208,42 +225,23 @@ interface SecretWrite {
   /** The new value and the one that it replaces, in the form of `toEditableSecret`. */
   readonly value: JsonObject;
   readonly before: JsonObject;
+  /** The current version, which a mount or secret with `cas_required` demands. */
   readonly cas: number;
+  readonly precondition: SeenState;
   readonly force?: true;
 }
 
-/**
- * Writes a secret, and returns the warnings. On a versioned mount, fails unless `cas` is the current version (0 for a
- * new secret).
- */
 export async function writeSecret(
   session: Session,
   mount: KvMount,
   name: string,
-  { value, before, ...options }: SecretWrite,
-): Promise<readonly string[]> {
+  { value, before, precondition, ...options }: SecretWrite,
+): Promise<void> {
   const { fields, references } = resolveEditableSecret(value, before);
   // Without `references`, the server would keep a removed reference that still holds.
   const hasReferences = [value, before].some((secret) => Object.values(secret).some(isReference));
   const body = mount.isVersioned ? { data: fields, ...(hasReferences ? { references } : {}), options } : fields;
-  return (await session.request(buildKvApiPath(mount, 'data', name), { method: 'POST', body })).warnings;
-}
-
-/**
- * Adds fields to a secret, or creates it. Unlike a patch, it needs no `patch` capability, and never replaces a field.
- */
-export async function addSecretFields(
-  session: Session,
-  mount: KvMount,
-  name: string,
-  added: JsonObject,
-): Promise<void> {
-  const latest = await readLatestSecret(session, mount, name);
-  const fields = toEditableSecret(latest);
-  const existing = Object.keys(added).find((field) => Object.hasOwn(fields, field) && fields[field] !== null);
-  if (existing !== undefined)
-    throw new Error(`The secret already has the field "${existing}". To change it, edit the secret.`);
-  await writeSecret(session, mount, name, { value: { ...fields, ...added }, before: fields, cas: latest.version });
+  await session.request(buildKvApiPath(mount, 'data', name), { method: 'POST', precondition, body });
 }
 
 /** Formats a value for display: strings unchanged, other types as JSON. */

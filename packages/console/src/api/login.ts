@@ -57,7 +57,9 @@ export async function completeLogin(auth: JsonObject): Promise<Login> {
 export async function loginWithToken(token: string, consoleMode: Credentials['consoleMode']): Promise<JsonObject> {
   if (token === '') throw new Error('Enter a token.');
   try {
-    if (consoleMode !== undefined) return (await callApi(sessionPath, { method: 'POST', token, consoleMode })).data;
+    if (consoleMode !== undefined)
+      return (await callApi(sessionPath, { method: 'POST', precondition: { exempt: 'login' }, token, consoleMode }))
+        .data;
   } catch (error) {
     if (!hasStatus(error, 400, 403, 404)) throw error;
   }
@@ -77,7 +79,7 @@ export function findPasswordPath(self: Login['self']): string | undefined {
 
 /** Restarts the cookie's idle limit. */
 export async function extendSession(): Promise<void> {
-  await callApi(sessionPath, { ...cookie, method: 'POST' });
+  await callApi(sessionPath, { ...cookie, method: 'POST', precondition: { exempt: 'login' } });
 }
 
 /**
@@ -88,13 +90,19 @@ export async function extendSession(): Promise<void> {
  */
 export async function logOut(login: Login, tokenNamespace: string): Promise<string> {
   if (!usesCookie(login)) {
-    const options = { ...login.credentials, method: 'POST', body: {}, namespace: tokenNamespace } as const;
+    const options = {
+      ...login.credentials,
+      method: 'POST',
+      precondition: { exempt: 'login' },
+      body: {},
+      namespace: tokenNamespace,
+    } as const;
     if (!asStringArray(login.self['policies']).includes('root') || login.self['display_name'] === 'token-console')
       await callApi('auth/token/revoke-self', options).catch(() => undefined);
     return '';
   }
   try {
-    await callApi(sessionPath, { ...cookie, method: 'DELETE' });
+    await callApi(sessionPath, { ...cookie, method: 'DELETE', precondition: { exempt: 'login' } });
     return '';
   } catch (error) {
     if (!(error instanceof ApiError) || error.code === undefined) throw error;

@@ -106,7 +106,11 @@ export function buildEnableBody({ type, description, ...settings }: JsonObject):
 export async function enableMount(request: Requester, path: string, values: JsonObject): Promise<ApiResponse> {
   // A write to such a path would change the settings of another mount.
   if (path.endsWith('/tune')) throw new Error('A mount path must not end with /tune.');
-  return await request(getMountSystemPath(path), { method: 'POST', body: buildEnableBody(values) });
+  return await request(getMountSystemPath(path), {
+    method: 'POST',
+    precondition: 'create',
+    body: buildEnableBody(values),
+  });
 }
 
 export function trimSlashes(path: string): string {

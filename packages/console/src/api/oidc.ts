@@ -19,6 +19,7 @@ export async function loginWithOidc(
     const redirect = buildRedirectUri(nodeUrl, namespace, mount);
     const authUrlResponse = await callApi(`auth/${mount}/oidc/auth_url`, {
       method: 'POST',
+      precondition: { exempt: 'login' },
       namespace,
       body: { role, redirect_uri: redirect, client_nonce: nonce },
     });

@@ -1,7 +1,14 @@
 import { isJsonObject, parseExactJson } from '@lockstep/contract/json';
 import { type JsonObject, asObject, asString } from './fields.ts';
-
-export type HttpMethod = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+import {
+  buildStateHeaders,
+  isChange,
+  parseState,
+  type Precondition,
+  type Seen,
+  type SeenState,
+  unknownState,
+} from './precondition.ts';
 
 export interface Credentials {
   readonly token?: string | undefined;
@@ -9,8 +16,16 @@ export interface Credentials {
   readonly consoleMode?: 'login' | 'session' | undefined;
 }
 
-export interface RequestOptions extends Credentials {
-  readonly method?: HttpMethod;
+/** Every request except a GET must name its precondition. */
+type Operation =
+  | { readonly method?: 'GET'; readonly precondition?: undefined }
+  | { readonly method: 'POST' | 'PUT' | 'PATCH' | 'DELETE'; readonly precondition: Precondition };
+
+export type RequestOptions = Credentials & Operation & RequestSettings;
+
+interface RequestSettings {
+  /** True if the caller shows the response's warnings as part of its result. Otherwise the layout shows them. */
+  readonly showsOwnWarnings?: true;
   /** Path of the namespace, such as `team/dev`. Empty or absent for the root namespace. */
   readonly namespace?: string | undefined;
   /** Wraps the response in a single-use token with this TTL, such as `30m`. */
@@ -29,10 +44,12 @@ export interface ApiResponse {
   readonly leaseSeconds: number;
   readonly isRenewable: boolean;
   readonly warnings: readonly string[];
+  /** The precondition for a change that is based on this read. */
+  readonly state: SeenState;
 }
 
 /** Sends an authenticated request. `path` is relative to `/v1/`. */
-export type Requester = (path: string, options?: Omit<RequestOptions, keyof Credentials>) => Promise<ApiResponse>;
+export type Requester = (path: string, options?: Operation & RequestSettings) => Promise<ApiResponse>;
 
 /** A failed API request. `status` is 0 if no response was received. */
 export class ApiError extends Error {
@@ -43,11 +60,14 @@ export class ApiError extends Error {
   readonly subcode: string | undefined;
   /** The response's JSON. It is empty if there is none. */
   readonly body: JsonObject;
+  /** For a 404, the precondition that the object is still absent. */
+  readonly state: SeenState;
 
   constructor(status: number, message: string, headers?: Headers, body?: unknown) {
     super(message);
     this.body = asObject(body);
     this.status = status;
+    this.state = parseState(headers);
     this.code = headers?.get('X-Lockstep-Error') ?? undefined;
     this.subcode = headers?.get('X-Lockstep-Subcode') ?? undefined;
   }
@@ -59,6 +79,8 @@ export const nodeUrl: string = import.meta.url.replace(/\/ui\/assets\/[^/]+$/, '
 /** Time for which reads are retried, to cover a leader election or node restart. */
 const retryTimeoutMs = 20_000;
 const retryDelayMs = 400;
+
+const staleMessage = 'Nothing was done, because someone has changed this since the page showed it.';
 
 /**
  * Calls the API of the node that served the console. `path` is relative to `/v1/`. Reads are retried while the cluster
@@ -100,17 +122,16 @@ const dotSegmentPattern = /(^|\/)(\.|%2e){1,2}(\/|$)/i;
 
 async function callApiOnce(path: string, options: RequestOptions): Promise<ApiResponse> {
   const response = await sendRequest(path, options);
-  const text = await response.text();
-  if (text !== '') return parseResponse(parseExactJson(text));
+  const text = await response.text().catch((error: unknown) => throwNoResponse(error, options));
+  const state = parseState(response.headers);
+  if (text !== '') return { ...parseResponse(parseExactJson(text)), state };
   const warning = response.headers.get('X-Lockstep-Warning');
-  return { ...parseResponse({}), warnings: warning === null ? [] : [warning] };
+  return { ...parseResponse({}), warnings: warning === null ? [] : [warning], state };
 }
 
 /** Sends one request, and returns the unread response. Throws an {@link ApiError} unless it is successful. */
-export async function sendRequest(
-  path: string,
-  { method = 'GET', token, consoleMode, namespace = '', wrapTtl, query, body, signal }: RequestOptions,
-): Promise<Response> {
+export async function sendRequest(path: string, options: RequestOptions): Promise<Response> {
+  const { method = 'GET', precondition, token, consoleMode, namespace = '', wrapTtl, query, body, signal } = options;
   if (dotSegmentPattern.test(path)) throw new ApiError(400, 'paths must not contain "." or ".." segments');
   if (/[^ -~]/.test(namespace)) throw new ApiError(400, 'a namespace path must consist of ASCII characters');
   const search = new URLSearchParams();
@@ -120,6 +141,7 @@ export async function sendRequest(
     method,
     headers: {
       'X-Vault-Request': 'true',
+      ...buildStateHeaders(precondition),
       ...(token === undefined ? {} : { 'X-Vault-Token': token }),
       ...(consoleMode === undefined ? {} : { 'X-Lockstep-Console': consoleMode }),
       ...(namespace === '' ? {} : { 'X-Vault-Namespace': namespace }),
@@ -130,14 +152,27 @@ export async function sendRequest(
     ...(signal === undefined ? {} : { signal }),
     credentials: consoleMode === undefined ? 'omit' : 'same-origin',
     cache: 'no-store',
-  }).catch((error: unknown) => {
-    signal?.throwIfAborted();
-    throw new ApiError(0, `no response from this node (${error instanceof Error ? error.message : 'unreachable'})`);
-  });
+  }).catch((error: unknown) => throwNoResponse(error, options));
   if (response.ok) return response;
   // A load balancer's error page is not JSON.
   const json: unknown = await response.json().catch(() => undefined);
-  throw new ApiError(response.status, getErrorMessage(json, response.status), response.headers, json);
+  const { status, headers } = response;
+  if (headers.get('X-Lockstep-Subcode') === 'stale') throw new ApiError(status, staleMessage, headers, json);
+  // A gateway's error, which has no code, does not tell whether the request reached a node.
+  const isUnknown = status === 409 || (status >= 500 && !headers.has('X-Lockstep-Error'));
+  const message = getErrorMessage(json, status);
+  throw new ApiError(status, isUnknown ? describeUnknownOutcome(message, options) : message, headers, json);
+}
+
+function throwNoResponse(error: unknown, options: RequestOptions): never {
+  options.signal?.throwIfAborted();
+  const message = `no response from this node (${error instanceof Error ? error.message : 'unreachable'})`;
+  throw new ApiError(0, describeUnknownOutcome(message, options));
+}
+
+function describeUnknownOutcome(message: string, { precondition }: RequestOptions): string {
+  if (!isChange(precondition)) return message;
+  return `The request may or may not have taken effect: ${message}. Check the result before you try again.`;
 }
 
 export function parseResponse(json: unknown): ApiResponse {
@@ -152,6 +187,7 @@ export function parseResponse(json: unknown): ApiResponse {
     leaseSeconds: Number(all['lease_duration'] ?? 0),
     isRenewable: all['renewable'] === true,
     warnings: Array.isArray(warnings) ? warnings.map(String) : [],
+    state: unknownState,
   };
 }
 
@@ -165,6 +201,27 @@ function getErrorMessage(json: unknown, status: number): string {
 /** Percent-encodes each segment of a path, because names may contain `?`, `#` and `%`. */
 export function encodePath(path: string): string {
   return path.split('/').map(encodeURIComponent).join('/');
+}
+
+/** Reports whether the server refused a change because the state that it named has changed. */
+export function isStale(error: unknown): boolean {
+  return error instanceof ApiError && error.subcode === 'stale';
+}
+
+/** Reads only the state of a path. It is unknown if the token may not read the path. */
+export async function readState(request: Requester, path: string, signal?: AbortSignal): Promise<SeenState> {
+  try {
+    return (await request(path, { signal })).state;
+  } catch (error) {
+    if (error instanceof ApiError && hasStatus(error, 403, 404)) return error.state;
+    throw error;
+  }
+}
+
+/** Reads the data of a path, with its state. */
+export async function readSeen(request: Requester, path: string, signal?: AbortSignal): Promise<Seen<JsonObject>> {
+  const { data, state } = await request(path, { signal });
+  return { value: data, state };
 }
 
 export function hasStatus(error: unknown, ...statuses: readonly number[]): boolean {

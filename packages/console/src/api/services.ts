@@ -45,21 +45,12 @@ export async function readService(request: Requester, name: string, signal: Abor
   return (await request(getServicePath(name), { signal })).data as Service;
 }
 
-export interface CreatedService {
-  readonly service: Service;
-  readonly warnings: readonly string[];
-}
-
 /** Creates a service. The server refuses the request if the name is in use. */
-export async function createService(
-  request: Requester,
-  name: string,
-  definition: ServiceDefinition,
-): Promise<CreatedService> {
+export async function createService(request: Requester, name: string, definition: ServiceDefinition): Promise<Service> {
   // A slash would select another route.
   if (!/^[a-z\d-]+$/.test(name)) throw new Error('The name must consist of lower-case letters, digits and hyphens.');
-  const { data, warnings } = await request(getServicePath(name), { method: 'POST', body: { ...definition, cas: 0 } });
-  return { service: data as Service, warnings };
+  return (await request(getServicePath(name), { method: 'POST', precondition: 'create', body: definition }))
+    .data as Service;
 }
 
 export async function checkService(request: Requester, name: string, signal: AbortSignal): Promise<ServiceCheck> {

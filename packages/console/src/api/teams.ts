@@ -3,6 +3,7 @@ import type { RemovedPerson, TeamExposures, TeamPeople, TeamPerson } from '@lock
 import type { TeamList } from '@lockstep/reports/team-reports';
 import { getTeamPath } from '@lockstep/service/team-names';
 import { hasStatus, type Requester } from './request.ts';
+import type { Seen } from './precondition.ts';
 
 export type ListedTeam = TeamList['key_info'][string] & { readonly name: string };
 
@@ -20,20 +21,24 @@ export async function listTeams(request: Requester, signal: AbortSignal): Promis
 
 export const getPeoplePath = (team: string, action: string): string => `${getTeamPath(team)}/people/${action}`;
 
-export async function listPeople(request: Requester, team: string, signal?: AbortSignal): Promise<TeamPeople> {
-  return (await request(getPeoplePath(team, 'list'), { signal })).data as TeamPeople;
+export async function listPeople(
+  request: Requester,
+  team: string,
+  signal?: AbortSignal,
+): Promise<Seen<readonly TeamPerson[]>> {
+  const { data, state } = await request(getPeoplePath(team, 'list'), { signal });
+  return { value: (data as TeamPeople).people, state };
 }
 
-export type Removal = RemovedPerson & { readonly warnings: readonly string[] };
-
-/** Removes a person, unless the team now lists her differently, as after she has accepted her invitation. */
-export async function removePerson(request: Requester, team: string, seen: TeamPerson): Promise<Removal> {
-  const { people } = await listPeople(request, team);
-  if (!people.some((person) => JSON.stringify(person) === JSON.stringify(seen)))
-    throw new Error(`The entry of ${seen.name} has changed, so nobody was removed. Cancel, and check the list.`);
-  const body = { name: seen.name, group: seen.kind === 'group' };
-  const { data, warnings } = await request(getPeoplePath(team, 'remove'), { method: 'POST', body });
-  return { ...(data as RemovedPerson), warnings };
+/** Removes a person, unless the list has changed, as after she has accepted her invitation. */
+export async function removePerson(
+  request: Requester,
+  team: string,
+  { value: person, state }: Seen<TeamPerson>,
+): Promise<RemovedPerson> {
+  const body = { name: person.name, group: person.kind === 'group' };
+  return (await request(getPeoplePath(team, 'remove'), { method: 'POST', precondition: state, body }))
+    .data as RemovedPerson;
 }
 
 export async function readExposures(

@@ -3,11 +3,17 @@ import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { ImpactCheck } from '../reports/impact.tsx';
 import { ActionForm, Dialog, TextField } from './forms.tsx';
+import { isStale } from '../api/request.ts';
+import { toApiError } from '../api/use-query.ts';
+import { reloadPage } from '../router.ts';
 
 interface ConfirmProps {
   readonly label: string;
+  /** Names the object, such as `Delete web?`. */
   readonly question: string;
-  /** Text that the user must type to confirm, for an action that destroys data. */
+  /** The person or service that has the object, such as the holder of a lease. */
+  readonly holder?: string;
+  /** The object's name, which the user must type before a permanent deletion. */
   readonly confirmation?: string;
   /** The request that `onConfirm` sends. The dialog shows whom it would deny before the user can confirm. */
   readonly change?: ProposedChange;
@@ -31,23 +37,41 @@ export function ConfirmButton({ name, ...props }: ConfirmProps & { readonly name
   );
 }
 
-/** Asks for confirmation. The dialog stays open and shows the error if the action fails. */
-export function ConfirmDialog(props: ConfirmProps & { readonly onClose: () => void }): JSX.Element {
-  const { label, confirmation, change, isDangerous = true, onClose } = props;
+/**
+ * Asks for confirmation. The dialog stays open and shows the error if the action fails. It keeps the properties with
+ * which it opened, so that a refresh of the page changes neither the question nor the state that `onConfirm` names.
+ */
+export function ConfirmDialog(current: ConfirmProps & { readonly onClose: () => void }): JSX.Element {
+  const [props] = useState(current);
+  const { label, holder = '', confirmation, change, isDangerous = true } = props;
   const [isReady, setReady] = useState(change === undefined);
+  const [isOutdated, setOutdated] = useState(false);
+  const onClose = (): void => {
+    current.onClose();
+    if (isOutdated) reloadPage();
+  };
   return (
     <Dialog title={props.question} onClose={onClose}>
+      {holder === '' ? null : (
+        <p>
+          It is held by <bdi>{holder}</bdi>.
+        </p>
+      )}
       {props.children === undefined ? null : <p>{props.children}</p>}
       {change === undefined ? null : <ImpactCheck change={change} onSettled={() => setReady(true)} />}
       <ActionForm
         submitLabel={label}
         isDangerous={isDangerous}
-        isReady={isReady}
+        isReady={isReady && !isOutdated}
         onCancel={onClose}
         onSubmit={async (field) => {
           if (confirmation !== undefined && field('confirmation').trim() !== confirmation)
             throw new Error(`Type ${confirmation} to confirm.`);
-          await props.onConfirm(field);
+          await props.onConfirm(field).catch((cause: unknown) => {
+            if (!isStale(cause)) throw cause;
+            setOutdated(true);
+            throw new Error(`${toApiError(cause).message} Cancel to see the current state.`, { cause });
+          });
           onClose();
         }}
       >

@@ -1,7 +1,8 @@
 import type { ComponentChildren, JSX } from 'preact';
-import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { toApiError } from '../api/use-query.ts';
+import { useId, useLayoutEffect, useRef } from 'preact/hooks';
 import { ErrorMessage } from './notices.tsx';
+import { useAction } from './action.tsx';
+import { ServerWarnings } from './server-warnings.tsx';
 
 interface TextFieldProps {
   readonly name: string;
@@ -113,13 +114,17 @@ export function Dialog({ title, onClose, children, isWide = false }: DialogProps
   const id = useId();
   useLayoutEffect(() => {
     markOpener();
-    dialog.current?.showModal();
     // Browsers do not restore the focus when a dialog is removed from the DOM.
     return () => queueMicrotask(restoreFocus);
   }, []);
+  // Escape closes the native dialog. It opens again if `onClose` keeps it rendered.
+  useLayoutEffect(() => {
+    if (dialog.current?.open === false) dialog.current.showModal();
+  });
   return (
     <dialog ref={dialog} class={isWide ? 'wide' : undefined} aria-labelledby={id} onClose={onClose}>
       <h2 id={id}>{title}</h2>
+      <ServerWarnings />
       {children}
     </dialog>
   );
@@ -162,30 +167,19 @@ export function ActionForm({
   isReady = true,
   children,
 }: ActionFormProps): JSX.Element {
-  const [errorMessage, setErrorMessage] = useState('');
-  const [isBusy, setBusy] = useState(false);
-  // A second click can arrive before the button is rendered as disabled.
-  const isSubmitting = useRef(false);
-  const submit = async (event: SubmitEvent): Promise<void> => {
+  const { run, isBusy, errorMessage } = useAction();
+  const submit = (event: SubmitEvent): void => {
     event.preventDefault();
-    if (!isAllowed || isSubmitting.current || !(event.target instanceof HTMLFormElement)) return;
+    if (!isAllowed || !(event.target instanceof HTMLFormElement)) return;
     const form = new FormData(event.target);
-    isSubmitting.current = true;
-    setBusy(true);
-    setErrorMessage('');
-    try {
-      await onSubmit((name) => {
-        const value = form.get(name);
-        return typeof value === 'string' ? value : '';
-      });
-    } catch (error) {
-      setErrorMessage(toApiError(error).message);
-    }
-    isSubmitting.current = false;
-    setBusy(false);
+    const getField = (name: string): string => {
+      const value = form.get(name);
+      return typeof value === 'string' ? value : '';
+    };
+    void run(() => onSubmit(getField));
   };
   return (
-    <form onSubmit={(event) => void submit(event)} autocomplete="off">
+    <form onSubmit={submit} autocomplete="off">
       {children}
       <ErrorMessage text={errorMessage} />
       <div class="buttons">

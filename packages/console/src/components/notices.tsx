@@ -69,6 +69,24 @@ export function EmptyState({
   );
 }
 
+interface NoItemsProps {
+  /** A plural, such as `roles`. */
+  readonly noun: string;
+  /** `none` requires that a complete search has succeeded. */
+  readonly reason: 'none' | 'not-allowed' | 'not-searched';
+  readonly children?: ComponentChildren;
+}
+
+/** Stands for an empty list, and says why it is empty. */
+export function NoItems({ noun, reason, children }: NoItemsProps): JSX.Element {
+  const titles = {
+    none: `No ${noun}`,
+    'not-allowed': `You may not see the ${noun}`,
+    'not-searched': `The ${noun} were not searched`,
+  };
+  return <EmptyState title={titles[reason]}>{children}</EmptyState>;
+}
+
 export function LoadingIndicator({ resource }: { readonly resource: string }): JSX.Element {
   return (
     <p class="reading" role="status">

@@ -1,6 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import type { QueryState } from '../api/use-query.ts';
 import { ApiErrorNotice, LoadingIndicator } from './notices.tsx';
+import { CheckTime } from './check-time.tsx';
 
 interface QueryResultProps<T> {
   readonly query: QueryState<T>;
@@ -12,5 +13,11 @@ interface QueryResultProps<T> {
 /** Renders the value of a query, or its loading or error state. */
 export function QueryResult<T>({ query, resource, children }: QueryResultProps<T>): JSX.Element {
   if (query.kind === 'failed') return <ApiErrorNotice error={query.error} resource={resource} />;
-  return query.kind === 'loading' ? <LoadingIndicator resource={resource} /> : <>{children(query.value)}</>;
+  if (query.kind === 'loading') return <LoadingIndicator resource={resource} />;
+  return (
+    <>
+      {query.isOverdue ? <CheckTime query={query} /> : null}
+      {children(query.value)}
+    </>
+  );
 }

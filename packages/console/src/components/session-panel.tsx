@@ -1,20 +1,19 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useContext } from 'preact/hooks';
 import { asNumber, asString, type JsonObject } from '../api/fields.ts';
 import { findPasswordPath, logOut, usesCookie } from '../api/login.ts';
 import { useSession } from '../api/session.ts';
-import { toApiError } from '../api/use-query.ts';
 import { buildLink } from '../router.ts';
-import { ErrorMessage } from './notices.tsx';
 import { ExpiryBar, useNow } from './time.tsx';
+import { ActionButton } from './action.tsx';
+import { DraftContext } from '../forms/use-draft.ts';
 
 /** Shows the user and the token's remaining time, and renews or ends the login. */
 export function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (self: JsonObject) => void }): JSX.Element {
   const session = useSession();
   // The selected namespace may be locked or deleted, so manage the token in its own one.
   const { self, request, end, tokenNamespace: namespace } = session;
-  const [errorMessage, setErrorMessage] = useState('');
-  const showError = (error: unknown): void => setErrorMessage(toApiError(error).message);
+  const { dropAll } = useContext(DraftContext);
   const mayEnroll =
     session.namespace !== namespace || session.permissions.can('identity/mfa/method/totp/generate', 'update');
   const now = useNow(5000);
@@ -22,9 +21,13 @@ export function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (sel
   const from = asNumber(self['creation_time']) * 1000;
   const isExpiringSoon = until - now < (until - from) / 3;
   const renewToken = async (): Promise<void> => {
-    setErrorMessage('');
-    await request('auth/token/renew-self', { method: 'POST', body: {}, namespace });
+    await request('auth/token/renew-self', { method: 'POST', precondition: { exempt: 'login' }, body: {}, namespace });
     onTokenRenewed((await request('auth/token/lookup-self', { namespace })).data);
+  };
+  const leave = async (): Promise<void> => {
+    const reason = await logOut(session, namespace);
+    dropAll();
+    end(reason);
   };
   return (
     <div class="session">
@@ -36,16 +39,11 @@ export function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (sel
       )}
       {usesCookie(session) ? null : <small>A reload ends this login</small>}
       {self['renewable'] === true && isExpiringSoon ? (
-        <button type="button" class="quiet" onClick={() => void renewToken().catch(showError)}>
-          Stay logged in
-        </button>
+        <ActionButton onAction={renewToken}>Stay logged in</ActionButton>
       ) : null}
       {findPasswordPath(self) === undefined ? null : <a href={buildLink('password')}>Change password</a>}
       {asString(self['entity_id']) !== '' && mayEnroll ? <a href={buildLink('two-factor')}>Two-factor login</a> : null}
-      <button type="button" class="quiet" onClick={() => void logOut(session, namespace).then(end, showError)}>
-        Log out
-      </button>
-      <ErrorMessage text={errorMessage} />
+      <ActionButton onAction={leave}>Log out</ActionButton>
     </div>
   );
 }

@@ -98,19 +98,12 @@ export function getInitialInput(field: Field, stored: JsonObject | undefined): I
   return toInput(field, stored === undefined ? field.initial : stored[field.name]);
 }
 
-/** Returns the values of the fields whose input differs from the last saved one, or else from the initial one. */
-export function collectChanges(
-  { fields }: FormSchema,
-  stored: JsonObject | undefined,
-  draft: Draft,
-  saved: Draft = {},
-): JsonObject {
+/** Returns the values of the fields whose input differs from the initial one. */
+export function collectChanges({ fields }: FormSchema, stored: JsonObject | undefined, draft: Draft): JsonObject {
   return Object.fromEntries(
     fields.flatMap((field) => {
       const input = draft[field.name];
-      const isSame =
-        input === undefined ||
-        JSON.stringify(input) === JSON.stringify(saved[field.name] ?? getInitialInput(field, stored));
+      const isSame = input === undefined || JSON.stringify(input) === JSON.stringify(getInitialInput(field, stored));
       return isSame ? [] : [[field.name, parseInput(field, input)]];
     }),
   );

@@ -1,6 +1,6 @@
 import { words } from '@lockstep/contract/command-line';
 import type { ComponentChildren, JSX } from 'preact';
-import { useLayoutEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { formatCommand } from '../api/command-line.ts';
 import type { JsonObject } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
@@ -9,9 +9,21 @@ import { ActionForm, TextField } from '../components/forms.tsx';
 import { downloadFile } from '../components/download.ts';
 import { CopyButton } from '../components/masked-value.tsx';
 import { type ClusterFileEntry, formatClusterFile } from './cluster-file.ts';
-import { collectChanges, type Draft, getInitialInput, needsSecretAgain } from './draft.ts';
+import {
+  collectChanges,
+  type Draft,
+  getInitialInput,
+  needsSecretAgain,
+  type Input,
+  pickReadableValues,
+} from './draft.ts';
 import { FieldControl } from './field-control.tsx';
 import type { Field, FormSchema } from './schema.ts';
+import { type Precondition, type Seen, type SeenState, unknownState } from '../api/precondition.ts';
+import { FieldDiff } from '../components/field-diff.tsx';
+import { EditStatus } from './edit-status.tsx';
+import { mergeDraft } from './merge-draft.ts';
+import { type EditSource, useEdit } from './use-edit.ts';
 
 export interface FormValues {
   /** The content of the name field, or an empty string if the form has none. */
@@ -20,10 +32,21 @@ export interface FormValues {
   readonly changes: JsonObject;
 }
 
+export interface SubmittedValues extends FormValues {
+  /** The values on which the changes are based, or undefined for a new resource. */
+  readonly stored: JsonObject | undefined;
+  /** The precondition that the request must name. */
+  readonly precondition: Precondition;
+}
+
 interface GeneratedFormProps {
+  /** See `useDraft`. */
+  readonly draftKey: string;
   readonly form: FormSchema;
   /** The stored values, or undefined for a new resource. */
-  readonly stored?: JsonObject | undefined;
+  readonly source?: EditSource<JsonObject> | undefined;
+  /** For a form that stays open: the text that follows a successful save, until the next input. */
+  readonly savedMessage?: string;
   /** Suggested inputs, which count as changes. */
   readonly presets?: Draft | undefined;
   /** Adds a first field for the name or path of a new resource. */
@@ -31,33 +54,50 @@ interface GeneratedFormProps {
   readonly submitLabel: string;
   /** The path that saving writes to, if it is known. The form is read-only if the token may not update it. */
   readonly savePath?: string | undefined;
-  readonly onSubmit: (values: FormValues) => Promise<void>;
+  readonly onSubmit: (values: SubmittedValues) => Promise<void>;
   readonly onCancel?: (() => void) | undefined;
   /** Returns the equivalent declaration, or undefined if a cluster file has none. */
-  readonly declare?: (values: FormValues) => ClusterFileEntry | undefined;
+  readonly declare?: (values: SubmittedValues) => ClusterFileEntry | undefined;
   readonly children?: ComponentChildren;
 }
 
+const nothingStored: Seen<JsonObject> = { value: {}, state: unknownState };
+
 /** Form for the fields of one route, with the common fields first and a preview of the equivalent cluster file. */
 export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
-  const { form, stored, presets = {}, nameField, declare, onCancel, savePath } = props;
+  const { form, source, presets = {}, nameField, declare, onCancel, savePath, savedMessage } = props;
   const { can } = useSession().permissions;
-  const [draft, setDraft] = useState(presets);
-  const [name, setName] = useState(nameField?.value ?? '');
-  // Saved inputs stand in for the stored values until those are reloaded.
-  const [saved, setSaved] = useState<Draft>({});
-  useLayoutEffect(() => setSaved((before) => (Object.keys(before).length === 0 ? before : {})), [stored]);
-  const getValues = (): FormValues => ({
+  const edit = useEdit({
+    ...(source ?? { seen: nothingStored, read: async () => nothingStored }),
+    draftKey: props.draftKey,
+    staysOpen: savedMessage !== undefined,
+    toInput: () => ({ name: nameField?.value ?? '', draft: presets }),
+    merge: (base, input, latest) => {
+      const merged = mergeDraft(form, base, input.draft, latest);
+      return { ...merged, input: { ...input, draft: merged.input } };
+    },
+  });
+  const { name, draft } = edit.input;
+  const stored = source === undefined ? undefined : edit.base;
+  const [isSaved, setSaved] = useState(false);
+  const getValues = (state: SeenState): SubmittedValues => ({
     name: name.trim(),
-    changes: collectChanges(form, stored, { ...saved, ...draft }),
+    changes: collectChanges(form, stored, draft),
+    stored,
+    precondition: source === undefined ? 'create' : state,
   });
   const submit = async (): Promise<void> => {
-    await props.onSubmit({ name: name.trim(), changes: collectChanges(form, stored, draft, saved) });
-    if (stored === undefined) return;
-    const isShown = (key: string): boolean => form.fields.some((field) => field.name === key && !field.isSensitive);
-    setSaved((before) => ({ ...before, ...Object.fromEntries(Object.entries(draft).filter(([key]) => isShown(key))) }));
-    // Keep only what the user has entered since the request was sent.
-    setDraft((before) => Object.fromEntries(Object.entries(before).filter(([key, input]) => input !== draft[key])));
+    setSaved(false);
+    await edit.save(({ state }) => props.onSubmit(getValues(state)));
+    setSaved(true);
+  };
+  const cancel = (): void => {
+    edit.discard();
+    onCancel?.();
+  };
+  const setInput = (field: Field, value: Input): void => {
+    setSaved(false);
+    edit.update((before) => ({ ...before, draft: { ...before.draft, [field.name]: value } }));
   };
   const renderField = (field: Field): JSX.Element => {
     const initial = getInitialInput(field, stored);
@@ -67,10 +107,10 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
       <FieldControl
         key={field.name}
         field={field}
-        input={input === undefined ? (saved[field.name] ?? initial) : input}
+        input={input === undefined ? initial : input}
         isUnset={initial === ''}
         storedSecret={needsSecretAgain(form, field, stored) ? 'lost' : isKept ? 'kept' : undefined}
-        onInput={(value) => setDraft((before) => ({ ...before, [field.name]: value }))}
+        onInput={(value) => setInput(field, value)}
       />
     );
   };
@@ -83,10 +123,18 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
         submitLabel={props.submitLabel}
         isAllowed={savePath === undefined || can(savePath, 'update')}
         onSubmit={submit}
-        {...(onCancel === undefined ? {} : { onCancel })}
+        {...(onCancel === undefined ? {} : { onCancel: cancel })}
       >
         {nameField === undefined ? null : (
-          <TextField {...nameField} name="resource-name" isMono required autoFocus onInput={setName} />
+          <TextField
+            {...nameField}
+            name="resource-name"
+            value={name}
+            isMono
+            required
+            autoFocus
+            onInput={(text) => edit.update((before) => ({ ...before, name: text }))}
+          />
         )}
         {props.children}
         {form.fields.filter(isFirst).map(renderField)}
@@ -94,9 +142,29 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
           <Disclosure title={`More settings (${others.length})`} render={() => others.map(renderField)} />
         )}
         {declare === undefined ? null : (
-          <Disclosure title="Cluster file" render={() => <Preview declare={() => declare(getValues())} />} />
+          <Disclosure
+            title="Cluster file"
+            render={() => <Preview declare={() => declare(getValues(unknownState))} />}
+          />
         )}
+        <EditStatus
+          edit={edit}
+          renderChanges={(before, after) => (
+            <FieldDiff
+              title="Their changes"
+              headings={['Before', 'Now']}
+              before={pickReadableValues(form, before)}
+              after={pickReadableValues(form, after)}
+              isPublic
+            />
+          )}
+        />
       </ActionForm>
+      {isSaved && !edit.isDirty && savedMessage !== undefined ? (
+        <p class="verdict" role="status">
+          {savedMessage}
+        </p>
+      ) : null}
     </div>
   );
 }

@@ -3,6 +3,7 @@ import { asObject, asObjectArray, asString, asStringArray, type JsonObject } fro
 import { type ApiResponse, encodePath, hasStatus, type Requester } from '../api/request.ts';
 import { buildEditBody } from './draft.ts';
 import type { ResourceType } from './schema.ts';
+import type { Precondition, Seen } from '../api/precondition.ts';
 
 /** One resource. `name` is empty for a configuration, and for a new resource whose name the server generates. */
 export interface ResourceRef {
@@ -16,20 +17,26 @@ export function getResourcePath({ type, name }: ResourceRef): string {
 }
 
 /** Reads a resource, under the field names of a write request. Returns undefined if it does not exist. */
-export async function readResource(
+export async function readResource(request: Requester, resource: ResourceRef): Promise<JsonObject | undefined> {
+  return (await readSeenResource(request, resource))?.value;
+}
+
+/** Like {@link readResource}, with the state that an edit or a deletion must name. */
+export async function readSeenResource(
   request: Requester,
   resource: ResourceRef,
   signal?: AbortSignal,
-): Promise<JsonObject | undefined> {
+): Promise<Seen<JsonObject> | undefined> {
   try {
-    const { data } = await request(encodePath(getResourcePath(resource)), { signal });
+    const { data, state } = await request(encodePath(getResourcePath(resource)), { signal });
     const renamed = resource.type.editForm.fields.filter(({ name, responseName }) => responseName !== name);
-    return {
+    const value = {
       // As in Vault, a database connection nests the settings of its plugin.
       ...asObject(data['connection_details']),
       ...data,
       ...Object.fromEntries(renamed.map(({ name, responseName }) => [name, data[responseName]])),
     };
+    return { value, state };
   } catch (error) {
     // As in Vault, the configuration of a CA that does not exist yet is a 400.
     if (hasStatus(error, 404) || (hasStatus(error, 400) && !resource.type.isCollection)) return undefined;
@@ -37,7 +44,7 @@ export async function readResource(
   }
 }
 
-/** Creates a resource. Throws if it exists, because the same request would overwrite it. */
+/** Creates a resource. The server refuses the request if it exists. */
 export async function createResource(
   request: Requester,
   resource: ResourceRef,
@@ -47,41 +54,19 @@ export async function createResource(
   const path = type.createPath === undefined ? getResourcePath(resource) : `${type.mount}/${type.createPath}`;
   if (type.isCollection && type.createPath === undefined && name === '')
     throw new Error(`Enter a name for the ${type.noun}.`);
-  const exists = await wouldOverwrite(request, resource, body).catch((error: unknown) => {
-    // A token may be allowed to create resources that it cannot read.
-    if (hasStatus(error, 403)) return false;
-    throw error;
-  });
-  if (exists) throw new Error(`This ${type.noun} already exists. Open it to edit it.`);
-  return await request(encodePath(path), { method: 'POST', body });
+  return await request(encodePath(path), { method: 'POST', precondition: 'create', body });
 }
 
-async function wouldOverwrite(request: Requester, resource: ResourceRef, body: JsonObject): Promise<boolean> {
-  const { type } = resource;
-  if (type.createPath === undefined) return (await readResource(request, resource)) !== undefined;
-  // The server identifies a resource with a generated ID by its name and, for an alias, its mount.
-  const nameField = type.createForm.fields.find(({ responseName }) => responseName === 'name');
-  const name = asString(body[nameField?.name ?? '']).toLowerCase();
-  const entries = await listEntries(request, `${type.mount}/${type.path}`);
-  return entries.some(
-    ({ label, info }) =>
-      label.toLowerCase() === name && asString(info['mount_accessor']) === asString(body['mount_accessor']),
-  );
-}
-
-/**
- * Applies changes to a resource. Reads it again first, to keep the changes that others made since the form was opened.
- */
+/** Applies changes to the values that the user saw. The server refuses the request if those have changed. */
 export async function editResource(
   request: Requester,
   resource: ResourceRef,
+  { value, precondition }: { readonly value: JsonObject; readonly precondition: Precondition },
   changes: JsonObject,
 ): Promise<ApiResponse> {
-  const path = getResourcePath(resource);
-  const latest = await readResource(request, resource);
-  if (latest === undefined) throw new Error(`${path} no longer exists.`);
-  const body = buildEditBody(resource.type.editForm, latest, changes);
-  return await request(`${encodePath(path)}${resource.type.editSuffix}`, { method: 'POST', body });
+  const path = `${encodePath(getResourcePath(resource))}${resource.type.editSuffix}`;
+  const body = buildEditBody(resource.type.editForm, value, changes);
+  return await request(path, { method: 'POST', precondition, body });
 }
 
 export interface ListEntry {

@@ -135,7 +135,11 @@ function Actions({ item, onDone }: { readonly item: ReportedAccessRequest; reado
       onConfirm={async (field) => {
         const name = label === 'Approve' ? 'ttl' : 'reason';
         const body = field(name).trim() === '' ? {} : { [name]: field(name).trim() };
-        await request(`${path}/${encodeURIComponent(item.id)}/${label.toLowerCase()}`, { method: 'POST', body });
+        await request(`${path}/${encodeURIComponent(item.id)}/${label.toLowerCase()}`, {
+          method: 'POST',
+          precondition: { exempt: 'unique-id' },
+          body,
+        });
         onDone();
       }}
     >
@@ -171,7 +175,7 @@ export function RequestButton({
   const close = () => choose(undefined);
   const submit = async (field: (name: string) => string): Promise<void> => {
     const body = { group: field('group'), reason: field('reason'), ttl: field('ttl').trim(), emergency: isEmergency };
-    await request(path, { method: 'POST', body });
+    await request(path, { method: 'POST', precondition: { exempt: 'issuance' }, body });
     close();
     onDone();
   };

@@ -1,10 +1,9 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
 import { asStringArray } from '../api/fields.ts';
 import { listKeys } from '../api/pki.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
-import { ActionForm, TextField } from '../components/forms.tsx';
+import { TextField } from '../components/forms.tsx';
 import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { buildLink, type HashRoute } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
@@ -22,6 +21,7 @@ import { UnusedPage } from './inventory/unused.tsx';
 import { ContainPage } from './containment/contain.tsx';
 import { ContainmentsPage } from './containment/containments.tsx';
 import { ContainmentPage } from './containment/status.tsx';
+import { QuestionForm } from '../components/question-form.tsx';
 
 /** Renders `#/access` and the pages below it, such as `#/access/policy/NAME` and `#/access/method/MOUNT/…`. */
 export function AccessPage({ parts: [kind = '', name = '', ...rest], query }: HashRoute): JSX.Element {
@@ -70,21 +70,20 @@ function ReportLinks(): JSX.Element {
 /** Form that checks the capabilities on a path for the current token or a token accessor. */
 function CapabilityCheck(): JSX.Element {
   const session = useSession();
-  const [result, setResult] = useState<{ readonly path: string; readonly capabilities: readonly string[] }>();
   return (
     <section class="panel">
       <h2>Token capabilities</h2>
-      <ActionForm
+      <QuestionForm
         submitLabel="Check"
-        onSubmit={async (field) => {
+        onAsk={async (field) => {
           const path = field('path')
             .trim()
             .replace(/^\/?(v1\/)?/, '');
           const accessor = field('accessor').trim();
           const endpoint = accessor === '' ? 'sys/capabilities-self' : 'sys/capabilities-accessor';
           const body = { paths: [path], ...(accessor === '' ? {} : { accessor }) };
-          const { data } = await session.request(endpoint, { method: 'POST', body });
-          setResult({ path, capabilities: asStringArray(data['capabilities']) });
+          const { data } = await session.request(endpoint, { method: 'POST', precondition: { exempt: 'query' }, body });
+          return <CapabilityResult path={path} capabilities={asStringArray(data['capabilities'])} />;
         }}
       >
         <div class="side-by-side">
@@ -96,8 +95,7 @@ function CapabilityCheck(): JSX.Element {
             isMono
           />
         </div>
-      </ActionForm>
-      {result === undefined ? null : <CapabilityResult {...result} />}
+      </QuestionForm>
       <IfAllowed path="sys/policies/explain">
         <p class="muted">
           Was a request denied? Use the ID in the error to <a href={buildLink('access', ['why'])}>see why</a>.

@@ -2,13 +2,14 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type JsonObject, asObject, asObjectArray, asString, asStringArray } from '../api/fields.ts';
 import { type Session, useSession } from '../api/session.ts';
-import { toApiError, useQuery } from '../api/use-query.ts';
+import { useQuery } from '../api/use-query.ts';
 import { ActionForm, SelectField, TextField } from '../components/forms.tsx';
-import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
+import { LoadingIndicator, ApiErrorNotice, NoItems } from '../components/notices.tsx';
 import { formatLocalTime } from '../components/time.tsx';
 import { navigate, buildLink, type HashRoute } from '../router.ts';
 import { SearchedPaths } from '../components/searched-paths.tsx';
 import { getEntityPath, PrincipalLink } from '../reports/links.tsx';
+import { ActionButton } from '../components/action.tsx';
 
 const filterNames = [
   'path',
@@ -44,6 +45,7 @@ async function fetchPage(session: Session, query: URLSearchParams, after: string
   const { data, warnings } = await session.request('sys/audit-query', {
     query: Object.fromEntries([...filters, ...(after === '' ? [] : [['after', after] as const])]),
     signal,
+    showsOwnWarnings: true,
   });
   return {
     requests: Array.isArray(data['requests']) ? data['requests'].map(asObject) : [],
@@ -138,26 +140,23 @@ function Filters({ query }: { readonly query: URLSearchParams }): JSX.Element {
 function Requests({ first, query }: { readonly first: Page; readonly query: URLSearchParams }): JSX.Element {
   const session = useSession();
   const [{ requests, next, warnings }, setPage] = useState(first);
-  const [errorMessage, setErrorMessage] = useState('');
   const loadOlder = async (): Promise<void> => {
-    try {
-      const page = await fetchPage(session, query, next);
-      setPage({
-        ...page,
-        requests: [...requests, ...page.requests],
-        warnings: [...new Set([...warnings, ...page.warnings])],
-      });
-      setErrorMessage('');
-    } catch (error) {
-      setErrorMessage(toApiError(error).message);
-    }
+    const page = await fetchPage(session, query, next);
+    setPage({
+      ...page,
+      requests: [...requests, ...page.requests],
+      warnings: [...new Set([...warnings, ...page.warnings])],
+    });
   };
   return (
     <>
       <Coverage {...first} />
       <Omissions warnings={warnings} />
       {requests.length === 0 ? (
-        <EmptyState title={next === '' ? 'No matching requests' : 'No recent matching requests'} />
+        <>
+          <NoItems noun={next === '' ? 'matching requests' : 'recent matching requests'} reason="none" />
+          {next === '' ? null : <NoItems noun="older requests" reason="not-searched" />}
+        </>
       ) : (
         <div class="wide-table">
           <table>
@@ -181,12 +180,7 @@ function Requests({ first, query }: { readonly first: Page; readonly query: URLS
           </table>
         </div>
       )}
-      <ErrorMessage text={errorMessage} />
-      {next === '' ? null : (
-        <button type="button" class="quiet" onClick={() => void loadOlder()}>
-          Search older requests
-        </button>
-      )}
+      {next === '' ? null : <ActionButton onAction={loadOlder}>Search older requests</ActionButton>}
     </>
   );
 }

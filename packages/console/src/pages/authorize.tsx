@@ -118,7 +118,13 @@ function Authorization({ request, client, isSilent, login, logIn }: Authorizatio
   };
   useEffect(() => {
     const { namespace, providerPath, parameters: body } = request;
-    callApi(`${providerPath}/authorize`, { ...login.credentials, method: 'POST', namespace, body }).then(
+    callApi(`${providerPath}/authorize`, {
+      ...login.credentials,
+      method: 'POST',
+      precondition: { exempt: 'login' },
+      namespace,
+      body,
+    }).then(
       ({ data }) => client.respond({ code: asString(data['code']) }),
       (error: unknown) => handleFailure(toApiError(error)),
     );

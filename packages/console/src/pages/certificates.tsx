@@ -285,7 +285,11 @@ function RevokeDialog({
         isDangerous
         onCancel={onClose}
         onSubmit={async () => {
-          await session.request(`${mount}/revoke`, { method: 'POST', body: { serial_number: certificate.serial } });
+          await session.request(`${mount}/revoke`, {
+            method: 'POST',
+            precondition: { exempt: 'unique-id' },
+            body: { serial_number: certificate.serial },
+          });
           onClose();
         }}
       />

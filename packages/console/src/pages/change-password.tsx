@@ -17,7 +17,13 @@ export function ChangePasswordPage(): JSX.Element {
   const [isChanged, setChanged] = useState(false);
   const send = async (path: string, body: JsonObject): Promise<void> => {
     const consoleMode = usesCookie(session) ? 'login' : undefined;
-    const { auth = {} } = await callApi(path, { namespace, consoleMode, method: 'POST', body });
+    const { auth = {} } = await callApi(path, {
+      namespace,
+      consoleMode,
+      method: 'POST',
+      precondition: { exempt: 'login' },
+      body,
+    });
     if (isJsonObject(auth['mfa_requirement'])) return setRequirement(auth['mfa_requirement']);
     setChanged(true);
     session.replace(await completeLogin(auth));

@@ -2,17 +2,17 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type JsonObject, asObject, asStringArray, asNumber, asString } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
-import { useQuery, toApiError } from '../api/use-query.ts';
+import { useQuery } from '../api/use-query.ts';
 import { ActionForm, Dialog } from '../components/forms.tsx';
-import { LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
+import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import type { HashRoute } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
 import { NodeMetricsCharts } from './cluster-rates.tsx';
 import { RegionsSection } from './cluster-regions.tsx';
 import { sendRequest } from '../api/request.ts';
 import { downloadFile } from '../components/download.ts';
-
-const idle = { isSaving: false, errorMessage: '' };
+import { ActionButton } from '../components/action.tsx';
+import { CheckTime } from '../components/check-time.tsx';
 
 const pollIntervalMs = 2_000;
 
@@ -27,6 +27,7 @@ export function ClusterPage(_route: HashRoute): JSX.Element {
   return (
     <>
       <h1>Cluster</h1>
+      <CheckTime query={cluster} />
       {cluster.kind === 'failed' ? <ApiErrorNotice error={cluster.error} resource="the members" /> : null}
       {cluster.kind === 'loading' ? <LoadingIndicator resource="the members" /> : null}
       {cluster.kind === 'loaded' ? (
@@ -137,7 +138,11 @@ function TransferLeadershipDialog({
         submitLabel="Transfer"
         onCancel={onClose}
         onSubmit={async () => {
-          await session.request('sys/cluster/transfer', { method: 'POST', body: {} });
+          await session.request('sys/cluster/transfer', {
+            method: 'POST',
+            precondition: { exempt: 'operation' },
+            body: {},
+          });
           onClose();
         }}
       />
@@ -148,19 +153,9 @@ function TransferLeadershipDialog({
 /** Renders a button that downloads an encrypted snapshot of the cluster state. */
 function SaveSnapshotSection(): JSX.Element {
   const { credentials } = useSession();
-  const [state, setState] = useState<{ readonly isSaving: boolean; readonly errorMessage: string }>(idle);
   const save = async (): Promise<void> => {
-    setState({ isSaving: true, errorMessage: '' });
-    try {
-      const response = await sendRequest('sys/storage/raft/snapshot', credentials);
-      downloadFile(
-        `lockstep-${new Date().toISOString().slice(0, 16).replace(':', '')}.snapshot`,
-        await response.blob(),
-      );
-      setState(idle);
-    } catch (error) {
-      setState({ isSaving: false, errorMessage: toApiError(error).message });
-    }
+    const response = await sendRequest('sys/storage/raft/snapshot', credentials);
+    downloadFile(`lockstep-${new Date().toISOString().slice(0, 16).replace(':', '')}.snapshot`, await response.blob());
   };
   return (
     <section>
@@ -168,10 +163,9 @@ function SaveSnapshotSection(): JSX.Element {
       <p>
         A snapshot contains all cluster data. Only this cluster's seals can decrypt it. Store it outside the cluster.
       </p>
-      <button type="button" disabled={state.isSaving} onClick={() => void save()}>
-        {state.isSaving ? 'Saving …' : 'Save a snapshot'}
-      </button>
-      <ErrorMessage text={state.errorMessage} />
+      <ActionButton isPrimary onAction={save}>
+        Save a snapshot
+      </ActionButton>
     </section>
   );
 }

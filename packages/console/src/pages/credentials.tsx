@@ -7,11 +7,12 @@ import { listDatabaseRoles, type Role } from '../api/roles.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { MaskedValue } from '../components/masked-value.tsx';
-import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
+import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { ExpiryBar } from '../components/time.tsx';
 import { buildLink, type HashRoute } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
 import { LeaseList } from './leases.tsx';
+import { ActionButton } from '../components/action.tsx';
 
 /** Page for database credentials and leases. */
 export function CredentialsPage({ query }: HashRoute): JSX.Element {
@@ -58,19 +59,11 @@ function RoleRow({
 }): JSX.Element {
   const session = useSession();
   const [issued, setIssued] = useState<{ readonly answer: ApiResponse; readonly atMs: number }>();
-  const [errorMessage, setErrorMessage] = useState('');
   const [typedName, setTypedName] = useState('');
   const get = async (): Promise<void> => {
-    setErrorMessage('');
-    try {
-      const response = await session.request(
-        encodePath(`${mount}/${action}/${isNamePattern(name) ? typedName : name}`),
-      );
-      setIssued({ answer: response, atMs: Date.now() });
-      onIssued();
-    } catch (error) {
-      setErrorMessage(error instanceof Error ? error.message : String(error));
-    }
+    const response = await session.request(encodePath(`${mount}/${action}/${isNamePattern(name) ? typedName : name}`));
+    setIssued({ answer: response, atMs: Date.now() });
+    onIssued();
   };
   return (
     <li class="row">
@@ -88,10 +81,9 @@ function RoleRow({
           onInput={(event) => setTypedName(event.currentTarget.value.trim())}
         />
       ) : null}
-      <button type="button" class="quiet" disabled={isNamePattern(name) && typedName === ''} onClick={() => void get()}>
+      <ActionButton isReady={!isNamePattern(name) || typedName !== ''} onAction={get}>
         Get credentials
-      </button>
-      <ErrorMessage text={errorMessage} />
+      </ActionButton>
       {issued === undefined ? null : <IssuedCredentials {...issued} />}
     </li>
   );

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { encodePath } from '../api/request.ts';
+import { encodePath, readSeen } from '../api/request.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { Dialog } from '../components/forms.tsx';
@@ -78,19 +78,20 @@ function MetadataDialog({ path, title, selectFields, onDone }: MetadataFormProps
   const { request } = useSession();
   const [query] = useQuery(path, async (signal) => ({
     form: selectFields(await readRouteForm(request, path, signal)),
-    stored: (await request(encodePath(path), { signal })).data,
+    seen: await readSeen(request, encodePath(path), signal),
   }));
   return (
     <Dialog title={title} onClose={onDone}>
       <QueryResult query={query} resource="the metadata">
-        {({ form, stored }) => (
+        {({ form, seen }) => (
           <GeneratedForm
             form={form}
-            stored={stored}
+            draftKey={`${title} ${path}`}
+            source={{ seen, read: () => readSeen(request, encodePath(path)) }}
             submitLabel="Save"
             onCancel={onDone}
-            onSubmit={async ({ changes }) => {
-              await request(encodePath(path), { method: 'POST', body: changes });
+            onSubmit={async ({ changes, precondition }) => {
+              await request(encodePath(path), { method: 'POST', precondition, body: changes });
               onDone();
             }}
           />

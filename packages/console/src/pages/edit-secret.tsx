@@ -6,26 +6,36 @@ import {
   resolveEditableSecret,
   toEditableSecret,
 } from '@lockstep/service/editable-secret';
-import { listChangedFields, mergeEdit } from '@lockstep/service/field-changes';
+import { mergeEdit } from '@lockstep/service/field-changes';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { JsonObject } from '../api/fields.ts';
-import { type KvMount, formatValue, readLatestSecret, writeSecret } from '../api/kv.ts';
+import {
+  type KvMount,
+  formatValue,
+  writeSecret,
+  buildKvPolicyPath,
+  findSecret,
+  readSecretHistory,
+  type SecretValue,
+} from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
 import { ActionForm } from '../components/forms.tsx';
 import { ErrorMessage } from '../components/notices.tsx';
 import { ImportEnvDialog, mergeEnvFile } from './import-env.tsx';
 import { Warnings } from '../components/response-fields.tsx';
-import { SecretDiff } from './secret-diff.tsx';
+import { FieldDiff } from '../components/field-diff.tsx';
+import type { Seen } from '../api/precondition.ts';
+import { EditStatus } from '../forms/edit-status.tsx';
+import { type Edit, useEdit } from '../forms/use-edit.ts';
 
 interface EditProps {
   readonly mount: KvMount;
   readonly name: string;
-  /** The current value in the form of `toEditableSecret`, or undefined if the user may not read it. */
-  readonly initialValue: JsonObject | undefined;
-  /** The version being edited, used for check-and-set. */
-  readonly cas: number;
+  /** The latest version. If the user may not read it, it has no fields, and the state of the metadata. */
+  readonly secret: SecretValue;
+  readonly isReadable: boolean;
   readonly onDone: () => void;
   readonly onCancel: () => void;
 }
@@ -38,20 +48,48 @@ interface Row {
   readonly kind: 'text' | 'json' | 'reference';
 }
 
+/** The input is in `json` while the user edits the secret as JSON. */
+interface SecretInput {
+  readonly rows: readonly Row[];
+  readonly json?: string;
+}
+
+const parseInput = ({ rows, json }: SecretInput): JsonObject =>
+  json === undefined ? rowsToSecret(rows) : parseSecret(json);
+
 /** Edits a secret as key-value rows or as one JSON document. */
 export function SecretEditor(props: EditProps): JSX.Element {
-  const { mount, name, initialValue } = props;
-  const [rows, setRows] = useState<readonly Row[]>(() => secretToRows(initialValue ?? {}));
-  const [json, setJson] = useState<string>();
+  const { mount, name, secret, isReadable } = props;
+  const session = useSession();
+  const read = async (): Promise<SecretValue> => {
+    if (isReadable) return await findSecret(session, mount, name);
+    const { current, state } = await readSecretHistory(session, mount, name);
+    return { ...secret, version: current, state };
+  };
+  const edit = useEdit<SecretValue, SecretInput>({
+    draftKey: buildKvPolicyPath(mount, 'data', name),
+    seen: toSeen(secret),
+    read: async () => toSeen(await read()),
+    toInput: (stored) => ({ rows: secretToRows(toEditableSecret(stored)) }),
+    merge: (base, input, latest) => {
+      const { fields, theirs, conflicts } = mergeEdit(
+        toEditableSecret(base),
+        parseInput(input),
+        toEditableSecret(latest),
+      );
+      const replacesAll = !isReadable || (base.isLive && !latest.isLive);
+      return { input: { rows: secretToRows(fields) }, theirs, conflicts: replacesAll ? ['this secret'] : conflicts };
+    },
+  });
+  const { rows, json } = edit.input;
+  const setRows = (changed: readonly Row[]): void => edit.update(() => ({ rows: changed }));
+  const setJson = (changed: string): void => edit.update(() => ({ rows, json: changed }));
   const [errorMessage, setErrorMessage] = useState('');
   /** Switches between rows and JSON. If the input is invalid, shows the error and stays in the current mode. */
   const toggleMode = (): void => {
     try {
       if (json === undefined) setJson(JSON.stringify(rowsToSecret(rows), undefined, 2));
-      else {
-        setRows(secretToRows(parseSecret(json)));
-        setJson(undefined);
-      }
+      else setRows(secretToRows(parseSecret(json)));
       setErrorMessage('');
     } catch (error) {
       setErrorMessage(toApiError(error).message);
@@ -68,18 +106,11 @@ export function SecretEditor(props: EditProps): JSX.Element {
           </button>
         </span>
       </header>
-      {initialValue === undefined ? (
+      {!isReadable ? (
         <p class="verdict no">You cannot read the current value. Saving replaces all of its fields.</p>
       ) : null}
       <ErrorMessage text={errorMessage} />
-      <SaveForm
-        {...props}
-        getValue={() => (json === undefined ? rowsToSecret(rows) : parseSecret(json))}
-        onMerge={(value) => {
-          setRows(secretToRows(value));
-          setJson(undefined);
-        }}
-      >
+      <SaveForm {...props} edit={edit}>
         {json === undefined ? (
           <SecretRows mount={mount} rows={rows} onChange={setRows} />
         ) : (
@@ -91,20 +122,17 @@ export function SecretEditor(props: EditProps): JSX.Element {
 }
 
 interface SaveFormProps extends EditProps {
-  /** Throws if the input is invalid. */
-  readonly getValue: () => JsonObject;
-  /** Replaces the input after a concurrent write. */
-  readonly onMerge: (value: JsonObject) => void;
+  readonly edit: Edit<SecretValue, SecretInput>;
   readonly children: JSX.Element;
 }
 
 /** Shows the changes and saves them. Offers to force a write only after a service's required field has refused it. */
 function SaveForm(props: SaveFormProps): JSX.Element {
-  const { mount, name, initialValue, onDone, onCancel, getValue, children } = props;
+  const { mount, name, edit, onDone, onCancel, children } = props;
   const session = useSession();
-  const [base, setBase] = useState({ fields: initialValue ?? {}, version: props.cas });
+  const base = { fields: toEditableSecret(edit.base), version: edit.base.version };
+  const getValue = (): JsonObject => parseInput(edit.input);
   const [force, setForce] = useState<boolean>();
-  const [warnings, setWarnings] = useState<readonly string[]>([]);
   const [stale, setStale] = useState<{ readonly summary: string; readonly action?: 'follow' | 'keep' }>();
   /** Throws if a field would keep the old value of another, until the user has decided on exactly those fields. */
   const resolveCopies = (edited: JsonObject): JsonObject => {
@@ -117,48 +145,33 @@ function SaveForm(props: SaveFormProps): JSX.Element {
     setStale({ summary });
     throw new Error(`Not saved: ${summary}. Choose what to do with it, and save again.`);
   };
-  const rejectIfOutdated = async (): Promise<void> => {
-    if (initialValue === undefined) return;
-    const latest = await readLatestSecret(session, mount, name);
-    const fields = toEditableSecret(latest);
-    if (latest.version === base.version && listChangedFields(base.fields, fields).length === 0) return;
-    const { value, message } = mergeChanges(base.fields, getValue(), fields);
-    setBase({ fields, version: latest.version });
-    props.onMerge(value);
-    throw new Error(message);
-  };
-  const save = async (): Promise<void> => {
-    // KV version 1 has no check-and-set, so a write between this read and the save goes unnoticed.
-    if (!mount.isVersioned) await rejectIfOutdated();
+  const write = async ({ state }: Seen<SecretValue>): Promise<void> => {
     try {
-      const found = await writeSecret(session, mount, name, {
+      await writeSecret(session, mount, name, {
         value: resolveCopies(getValue()),
         before: base.fields,
         cas: base.version,
+        precondition: state,
         ...(force ? { force } : {}),
       });
-      if (force || found.length === 0) onDone();
-      else setWarnings(found.map((warning) => `Saved, but ${warning}.`));
     } catch (error) {
       if (toApiError(error).subcode === 'required-field') setForce(false);
-      else if (toApiError(error).code === 'failed-precondition') await rejectIfOutdated();
       throw error;
     }
+    onDone();
   };
-  return warnings.length > 0 ? (
-    <>
-      <Warnings warnings={warnings} />
-      <button type="button" onClick={onDone}>
-        Continue
-      </button>
-    </>
-  ) : (
+  const cancel = (): void => {
+    edit.discard();
+    onCancel();
+  };
+  return (
     <ActionForm
       submitLabel={base.version > 0 ? `Save as version ${base.version + 1}` : 'Save'}
-      onCancel={onCancel}
-      onSubmit={save}
+      onCancel={cancel}
+      onSubmit={() => edit.save(write)}
     >
       {children}
+      <EditStatus edit={edit} renderChanges={renderSecretChanges} />
       <UnsavedChanges before={base.fields} getValue={getValue} />
       {stale === undefined
         ? null
@@ -183,34 +196,34 @@ function SaveForm(props: SaveFormProps): JSX.Element {
   );
 }
 
-/** Applies the user's changes to a newer value, and returns a message that names the other writer's changes. */
-function mergeChanges(
-  base: JsonObject,
-  edited: JsonObject,
-  latest: JsonObject,
-): { readonly value: JsonObject; readonly message: string } {
-  const { fields: value, theirs, conflicts } = mergeEdit(base, edited, latest);
-  const outcome =
-    conflicts.length === 0
-      ? 'The table now has their changes and yours'
-      : `Saving again replaces their change to ${conflicts.join(', ')}`;
-  return {
-    value,
-    message: `Not saved: someone else has changed ${theirs.join(', ') || 'this secret'}. ${outcome}. Review the changes before you save.`,
-  };
+export const toSeen = (secret: SecretValue): Seen<SecretValue> => ({ value: secret, state: secret.state });
+
+/** Shows what another person has done to a secret. */
+export function renderSecretChanges(before: SecretValue, after: SecretValue): JSX.Element {
+  return (
+    <>
+      {before.isLive && !after.isLive ? (
+        <p>They have deleted the secret. Saving makes it readable again, with only your fields.</p>
+      ) : null}
+      <FieldDiff title="Their changes" headings={['Before', 'Now']} before={before.fields} after={after.fields} />
+    </>
+  );
 }
 
 function UnsavedChanges({
   before,
   getValue,
-}: Pick<SaveFormProps, 'getValue'> & { readonly before: JsonObject }): JSX.Element {
+}: {
+  readonly before: JsonObject;
+  readonly getValue: () => JsonObject;
+}): JSX.Element {
   try {
     const edited = getValue();
     const after = resolveEditableSecret(edited, before).fields;
     const followers = listEditFollowers(before, edited);
     return (
       <>
-        <SecretDiff
+        <FieldDiff
           title="Unsaved changes"
           headings={['Now', 'After saving']}
           before={resolveEditableSecret(before).fields}

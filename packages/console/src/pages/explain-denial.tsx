@@ -1,19 +1,18 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
 import { type JsonObject, asObject, asStringArray, asString } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
-import { ActionForm, TextField } from '../components/forms.tsx';
+import { TextField } from '../components/forms.tsx';
 import { CopyButton } from '../components/masked-value.tsx';
 import { formatLocalTime } from '../components/time.tsx';
 import { buildLink } from '../router.ts';
 import { HighlightedPolicy } from './policy.tsx';
+import { QuestionForm } from '../components/question-form.tsx';
 
 /**
  * Explains a denied request: the matching rules, the missing capabilities and the narrowest rule that would allow it.
  */
 export function ExplainDenialPage({ id }: { readonly id: string }): JSX.Element {
   const session = useSession();
-  const [explanation, setExplanation] = useState<JsonObject>();
   return (
     <>
       <nav class="breadcrumbs" aria-label="Breadcrumb">
@@ -25,18 +24,20 @@ export function ExplainDenialPage({ id }: { readonly id: string }): JSX.Element 
         A permission error ends with “lockstep policy explain” and an ID. Enter the ID to evaluate the request against
         the current policies.
       </p>
-      <ActionForm
+      <QuestionForm
         submitLabel="Explain"
-        onSubmit={async (field) => {
+        onAsk={async (field) => {
           const denialId = field('id').trim().split(/\s+/).at(-1);
-          setExplanation(
-            (await session.request('sys/policies/explain', { method: 'POST', body: { id: denialId } })).data,
-          );
+          const { data } = await session.request('sys/policies/explain', {
+            method: 'POST',
+            precondition: { exempt: 'query' },
+            body: { id: denialId },
+          });
+          return <Explanation explanation={data} />;
         }}
       >
         <TextField name="id" label="ID from the error" value={id} isMono required autoFocus />
-      </ActionForm>
-      {explanation === undefined ? null : <Explanation explanation={explanation} />}
+      </QuestionForm>
     </>
   );
 }

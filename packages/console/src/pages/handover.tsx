@@ -22,7 +22,12 @@ export function HandoverPage({ handover, clusterName, onLogin, onCancel }: Hando
   const { options, handleAuth } = useLoginSteps(handover.namespace, onLogin);
   const logIn = async (field: (name: string) => string): Promise<void> => {
     const token = handover.tokenStart + (handover.code ?? field('code').trim());
-    const request = { method: 'POST', namespace: handover.namespace, token } as const;
+    const request = {
+      method: 'POST',
+      precondition: { exempt: 'login' },
+      namespace: handover.namespace,
+      token,
+    } as const;
     const { auth } = await callApi('sys/wrapping/unwrap', request).catch((error: unknown) => {
       if (!hasStatus(error, 400, 403)) throw error;
       const advice = handover.code === undefined ? 'Check the code. If it is right, this' : 'This';

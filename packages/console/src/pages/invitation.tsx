@@ -24,8 +24,18 @@ export function InvitationPage({ invitation, clusterName, onLogin, onCancel }: I
   const [loginError, setLoginError] = useState<string>();
   const accept = async ({ username, secret }: Invitation, password: string): Promise<void> => {
     const name = encodeURIComponent(username);
-    await callApi(`sys/users/${name}/accept`, { namespace, method: 'POST', body: { secret, password } });
-    await callApi(`auth/userpass/login/${name}`, { ...options, method: 'POST', body: { password } })
+    await callApi(`sys/users/${name}/accept`, {
+      namespace,
+      method: 'POST',
+      precondition: { exempt: 'login' },
+      body: { secret, password },
+    });
+    await callApi(`auth/userpass/login/${name}`, {
+      ...options,
+      method: 'POST',
+      precondition: { exempt: 'login' },
+      body: { password },
+    })
       .then(({ auth = {} }) => handleAuth(auth))
       .catch((error: unknown) =>
         setLoginError(`The password of ${username} is set, but the login failed: ${toApiError(error).message}`),

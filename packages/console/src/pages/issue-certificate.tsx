@@ -10,6 +10,7 @@ import { CopyButton, MaskedValue } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { IfAllowed } from '../components/if-allowed.tsx';
 import { buildMountLink } from './mounts/mount-list.tsx';
+import { OnlyCopyDialog } from '../components/only-copy-dialog.tsx';
 
 export function IssueCertificateDialog({
   mount,
@@ -46,8 +47,13 @@ export function IssueCertificateDialog({
               ...(field('ttl') === '' ? {} : { ttl: field('ttl') }),
             };
             setIssued(
-              (await session.request(`${mount}/issue/${encodeURIComponent(field('role'))}`, { method: 'POST', body }))
-                .data,
+              (
+                await session.request(`${mount}/issue/${encodeURIComponent(field('role'))}`, {
+                  method: 'POST',
+                  precondition: { exempt: 'issuance' },
+                  body,
+                })
+              ).data,
             );
           }}
         >
@@ -75,8 +81,13 @@ function IssuedCertificateDialog({
   const key = asString(issued['private_key']);
   const chain = [asString(issued['certificate']), ...asStringArray(issued['ca_chain'])].join('\n');
   return (
-    <Dialog title="Certificate issued" onClose={onClose}>
-      <p>The private key is not stored. Copy it before you close this dialog.</p>
+    <OnlyCopyDialog
+      fileName={`${asString(issued['serial_number'])}.pem`}
+      text={`${key}\n${chain}\n`}
+      title="Certificate issued"
+      onClose={onClose}
+    >
+      <p>The private key is not stored. Copy or download it before you close this dialog.</p>
       <dl class="fields">
         <div>
           <dt>Serial number</dt>
@@ -97,9 +108,6 @@ function IssuedCertificateDialog({
           </dd>
         </div>
       </dl>
-      <button type="button" onClick={onClose}>
-        Done
-      </button>
-    </Dialog>
+    </OnlyCopyDialog>
   );
 }

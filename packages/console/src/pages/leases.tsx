@@ -1,16 +1,17 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
 import { asObject, asString, type JsonObject } from '../api/fields.ts';
 import { listMounts } from '../api/mounts.ts';
 import { listKeys } from '../api/pki.ts';
 import { encodePath, hasStatus } from '../api/request.ts';
 import { type Session, useSession } from '../api/session.ts';
 import { toApiError, useQuery } from '../api/use-query.ts';
-import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
+import { LoadingIndicator, ApiErrorNotice, NoItems } from '../components/notices.tsx';
 import { ExpiryBar } from '../components/time.tsx';
 import { buildLink } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
 import { getEntityPath, PrincipalLink } from '../reports/links.tsx';
+import { ActionButton } from '../components/action.tsx';
+import { ConfirmButton } from '../components/confirm-button.tsx';
 
 interface Lease {
   readonly id: string;
@@ -82,7 +83,12 @@ async function listTopFolders(session: Session, signal: AbortSignal): Promise<re
 /** Returns the lease, or undefined if it no longer exists. */
 async function lookUpLease(session: Session, id: string, signal: AbortSignal): Promise<Lease | undefined> {
   try {
-    const { data } = await session.request('sys/leases/lookup', { method: 'POST', body: { lease_id: id }, signal });
+    const { data } = await session.request('sys/leases/lookup', {
+      method: 'POST',
+      precondition: { exempt: 'query' },
+      body: { lease_id: id },
+      signal,
+    });
     const fromMs = Date.parse(asString(data['last_renewal'] ?? data['issue_time']));
     return {
       id,
@@ -120,7 +126,7 @@ export function LeaseList({
       {listing.kind === 'failed' ? <ApiErrorNotice error={listing.error} resource="leases" /> : null}
       {listing.kind === 'loading' ? <LoadingIndicator resource="leases" /> : null}
       {listing.kind === 'loaded' && listing.value.folders.length + listing.value.leases.length === 0 ? (
-        <EmptyState title="No active leases" />
+        <NoItems noun="active leases" reason="none" />
       ) : null}
       {listing.kind === 'loaded' ? (
         <ul class="rows">
@@ -146,16 +152,11 @@ export function LeaseList({
 function LeaseRow({ lease, onChange }: { readonly lease: Lease; readonly onChange: () => void }): JSX.Element {
   const session = useSession();
   const { id, fromMs, untilMs, isRenewable } = lease;
-  const [errorMessage, setErrorMessage] = useState('');
   const change = async (action: 'renew' | 'revoke'): Promise<void> => {
-    try {
-      // Revoke synchronously, so that the refreshed list omits the lease.
-      const body = { lease_id: id, ...(action === 'revoke' ? { sync: true } : {}) };
-      await session.request(`sys/leases/${action}`, { method: 'POST', body });
-      onChange();
-    } catch (error) {
-      setErrorMessage(toApiError(error).message);
-    }
+    // Revoke synchronously, so that the refreshed list omits the lease.
+    const body = { lease_id: id, ...(action === 'revoke' ? { sync: true } : {}) };
+    await session.request(`sys/leases/${action}`, { method: 'POST', precondition: { exempt: 'unique-id' }, body });
+    onChange();
   };
   return (
     <li class="row">
@@ -163,25 +164,33 @@ function LeaseRow({ lease, onChange }: { readonly lease: Lease; readonly onChang
       <ExpiryBar fromMs={fromMs} untilMs={untilMs} />
       <span class="buttons">
         {isRenewable && session.permissions.can('sys/leases/renew', 'update') ? (
-          <button type="button" class="quiet" aria-label={`Renew ${id}`} onClick={() => void change('renew')}>
+          <ActionButton label={`Renew ${id}`} onAction={() => change('renew')}>
             Renew
-          </button>
+          </ActionButton>
         ) : null}
         <IfAllowed path="sys/leases/revoke">
-          <button type="button" class="quiet" aria-label={`Revoke ${id}`} onClick={() => void change('revoke')}>
-            Revoke
-          </button>
+          <ConfirmButton
+            label="Revoke"
+            name={id}
+            question={`Revoke ${lease.credentialName || id}?`}
+            holder={getHolderName(lease.holder)}
+            onConfirm={() => change('revoke')}
+          >
+            The credential stops working. This cannot be undone.
+          </ConfirmButton>
         </IfAllowed>
       </span>
       <LeaseHolder {...lease} />
-      <ErrorMessage text={errorMessage} />
     </li>
   );
 }
 
+const getHolderName = (holder: JsonObject): string =>
+  asString(holder['display_name']) || asString(holder['entity_name']);
+
 function LeaseHolder({ id, credentialName, holder }: Lease): JSX.Element {
   const field = (name: string): string => asString(holder[name]);
-  const name = field('display_name') || field('entity_name');
+  const name = getHolderName(holder);
   const hostName = field('host_entity_name');
   return (
     <p class="notes muted">

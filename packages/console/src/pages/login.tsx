@@ -73,7 +73,10 @@ export function useLoginSteps(namespace: string, onLogin: (login: Login) => void
     onLogin(login);
   };
   const validate = async (body: JsonObject): Promise<void> =>
-    await handleAuth((await callApi('sys/mfa/validate', { ...options, method: 'POST', body })).auth ?? {});
+    await handleAuth(
+      (await callApi('sys/mfa/validate', { ...options, method: 'POST', precondition: { exempt: 'login' }, body }))
+        .auth ?? {},
+    );
 
   const codeForm = mfaRequirement && (
     <LoginCodeForm requirement={mfaRequirement} onSubmit={validate} onCancel={() => setMfaRequirement(undefined)} />
@@ -196,7 +199,12 @@ function CredentialsForm({ options, onAuth, children }: CredentialsFormProps): J
 async function authenticate({ kind }: LoginMethod, options: RequestOptions, form: FormData): Promise<JsonObject> {
   const field = (name: string): string => asString(form.get(name)).trim();
   const send = async (path: string, body: JsonObject): Promise<JsonObject> => {
-    const { auth } = await callApi(`auth/${field('mount')}/${path}`, { ...options, method: 'POST', body });
+    const { auth } = await callApi(`auth/${field('mount')}/${path}`, {
+      ...options,
+      method: 'POST',
+      precondition: { exempt: 'login' },
+      body,
+    });
     if (!isJsonObject(auth)) throw new Error('The response has no token. Check the login path.');
     return auth;
   };

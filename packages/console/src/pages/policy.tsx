@@ -1,55 +1,75 @@
 import type { ProposedChange } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
-import { useRef, useState } from 'preact/hooks';
+import { useRef } from 'preact/hooks';
 import { asString, type JsonObject } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
-import { useQuery } from '../api/use-query.ts';
+import { useQuery, type QueryState } from '../api/use-query.ts';
 import { ActionForm, TextField } from '../components/forms.tsx';
 import { navigate, buildLink } from '../router.ts';
 import { canReadReport, mayDeny } from '../api/access-reports.ts';
-import { encodePath } from '../api/request.ts';
-import { ConfirmButton, ConfirmDialog } from '../components/confirm-button.tsx';
+import { encodePath, hasStatus, readSeen } from '../api/request.ts';
+import { ConfirmButton } from '../components/confirm-button.tsx';
 import { Breadcrumbs } from '../components/navigation.tsx';
 import { QueryResult } from '../components/query-result.tsx';
-import { Warnings } from '../components/response-fields.tsx';
 import { ObjectTabs } from './inventory/object-tabs.tsx';
 import { DerivedNotice } from './services/derived-notice.tsx';
 import { TeamDerivedNotice, useDerivingTeam } from './teams/notices.tsx';
+import { type Seen, unknownState } from '../api/precondition.ts';
+import { useImpactConfirmation } from '../reports/use-impact-confirmation.tsx';
+import { EditStatus } from '../forms/edit-status.tsx';
+import { useEdit } from '../forms/use-edit.ts';
+import { findLineChange, mergeText } from '../forms/merge-text.ts';
 
 const policyTemplate = 'path "secret/data/team/*" {\n  capabilities = ["read"]\n}\n';
 
 /** Page that edits a policy, or creates one if `name` is empty. */
 export function PolicyPage({ name }: { readonly name: string }): JSX.Element {
+  const policy = usePolicy(name);
   return (
     <>
-      <PolicyHeader name={name} current="edit" />
-      <PolicyEditor name={name} />
+      <PolicyHeader name={name} policy={policy} current="edit" />
+      <QueryResult query={policy} resource="this policy">
+        {(seen) => <PolicyEditor name={name} seen={seen} />}
+      </QueryResult>
     </>
   );
 }
 
-export function PolicyHeader({
-  name,
-  current,
-}: {
+/** Reads a policy, or the template for a new one if `name` is empty. */
+export function usePolicy(name: string): QueryState<Seen<JsonObject>> {
+  const { request } = useSession();
+  const [policy] = useQuery(name, async (signal) =>
+    name === ''
+      ? { value: { policy: policyTemplate }, state: unknownState }
+      : await readSeen(request, encodePath(`sys/policies/acl/${name}`), signal),
+  );
+  return policy;
+}
+
+interface PolicyHeaderProps {
   readonly name: string;
+  readonly policy: QueryState<Seen<JsonObject>>;
   readonly current: 'edit' | 'tighten';
-}): JSX.Element {
+}
+
+export function PolicyHeader({ name, policy, current }: PolicyHeaderProps): JSX.Element {
   const { request, permissions } = useSession();
   const path = `sys/policies/acl/${name}`;
   const team = useDerivingTeam(path);
+  const isDeletable = !['', 'default', 'root'].includes(name) && team === undefined && permissions.can(path, 'delete');
   return (
     <>
       <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current={name || 'New policy'} />
       <header class="title">
         <h1 class={name === '' ? undefined : 'mono'}>{name || 'New policy'}</h1>
-        {['', 'default', 'root'].includes(name) || team !== undefined || !permissions.can(path, 'delete') ? null : (
+        {!isDeletable || policy.kind === 'loading' ? null : (
           <ConfirmButton
             label="Delete"
             question={`Delete ${name}?`}
             change={{ operation: 'delete', path }}
             onConfirm={async () => {
-              await request(encodePath(path), { method: 'DELETE' });
+              const precondition = policy.kind === 'loaded' ? policy.value.state : policy.error.state;
+              await request(encodePath(path), { method: 'DELETE', precondition });
               navigate(buildLink('access'));
             }}
           >
@@ -66,80 +86,94 @@ export function PolicyHeader({
   );
 }
 
-/** Edits a policy, starting from `proposal` or else from its stored text. */
-export function PolicyEditor({ name, proposal }: { readonly name: string; readonly proposal?: string }): JSX.Element {
-  const { request } = useSession();
-  const [policy] = useQuery<JsonObject>(name, async (signal) =>
-    name === '' ? { policy: policyTemplate } : (await request(encodePath(`sys/policies/acl/${name}`), { signal })).data,
-  );
-  return (
-    <QueryResult query={policy} resource="this policy">
-      {(stored) => <PolicyForm name={name} initial={{ ...stored, policy: proposal ?? stored['policy'] }} />}
-    </QueryResult>
-  );
+interface PolicyEditorProps {
+  readonly name: string;
+  readonly seen: Seen<JsonObject>;
+  /** The text to start from, instead of the stored one. */
+  readonly proposal?: string;
 }
 
-function PolicyForm({ name, initial }: { readonly name: string; readonly initial: JsonObject }): JSX.Element {
+export function PolicyEditor({ name, seen, proposal }: PolicyEditorProps): JSX.Element {
   const { request, permissions } = useSession();
-  const [text, setText] = useState(asString(initial['policy']));
-  const [pending, setPending] = useState<ProposedChange>();
-  const [warnings, setWarnings] = useState<readonly string[]>([]);
-  const team = useDerivingTeam(`sys/policies/acl/${name}`);
+  const storedPath = `sys/policies/acl/${name}`;
+  const edit = useEdit({
+    draftKey: proposal === undefined ? storedPath : `tighten ${storedPath}`,
+    seen,
+    read: () =>
+      readSeen(request, encodePath(storedPath)).catch((error: unknown) => {
+        throw hasStatus(error, 404) ? new Error(`Not saved: someone else has deleted ${name}.`) : error;
+      }),
+    toInput: (stored) => ({ name, text: proposal ?? getRules(stored) }),
+    merge: (base, input, latest) => {
+      const text = mergeText(getRules(base), input.text, getRules(latest));
+      return {
+        input: { ...input, text: text ?? input.text },
+        theirs: getRules(base) === getRules(latest) ? [] : ['the rules'],
+        conflicts: text === undefined ? ['the rules'] : [],
+      };
+    },
+  });
+  const [confirmImpact, impactDialog] = useImpactConfirmation();
+  const team = useDerivingTeam(storedPath);
   if (team !== undefined)
     return (
       <pre class="code">
-        <HighlightedPolicy text={asString(initial['policy'])} />
+        <HighlightedPolicy text={getRules(seen.value)} />
       </pre>
     );
   if (name === 'root') return <p>The root policy grants all permissions. It has no rules and cannot be changed.</p>;
-  const save = async ({ path, fields }: ProposedChange): Promise<void> => {
-    const response = await request(encodePath(path), { method: 'POST', body: fields });
-    if (response.warnings.length === 0) navigate(buildLink('access'));
-    else setWarnings(response.warnings);
+  const write = async ({ value, state }: Seen<JsonObject>): Promise<void> => {
+    const path = `sys/policies/acl/${edit.input.name.trim()}`;
+    const fields = {
+      policy: edit.input.text,
+      allow_slashes_in_identity_templates: value['allow_slashes_in_identity_templates'],
+    };
+    const change: ProposedChange = { operation: 'write', path, fields };
+    // A new policy can deny callers whose tokens already have its name.
+    if (canReadReport(permissions, 'impact') && (name !== '' || (await mayDeny(request, change))))
+      await confirmImpact({ question: `Save ${name || 'this policy'}?`, change, isDangerous: false });
+    await request(encodePath(path), { method: 'POST', precondition: name === '' ? 'create' : state, body: fields });
+    navigate(buildLink('access'));
   };
-  if (warnings.length > 0)
-    return (
-      <>
-        <p>The policy is saved.</p>
-        <Warnings warnings={warnings} />
-        <button type="button" onClick={() => navigate(buildLink('access'))}>
-          Continue
-        </button>
-      </>
-    );
   return (
     <>
       <ActionForm
         submitLabel={name === '' ? 'Create' : 'Save'}
-        isAllowed={name === '' || permissions.can(`sys/policies/acl/${name}`, 'update')}
-        onSubmit={async (field) => {
-          const change: ProposedChange = {
-            operation: 'write',
-            path: `sys/policies/acl/${name || field('name').trim()}`,
-            fields: {
-              policy: text,
-              allow_slashes_in_identity_templates: initial['allow_slashes_in_identity_templates'],
-            },
-          };
-          // A new policy denies callers only if its name is already in use, so it rarely needs a confirmation.
-          if (canReadReport(permissions, 'impact') && (name !== '' || (await mayDeny(request, change))))
-            setPending(change);
-          else await save(change);
-        }}
+        isAllowed={name === '' || permissions.can(storedPath, 'update')}
+        onSubmit={() => edit.save(write)}
       >
-        {name === '' ? <TextField name="name" label="Name" isMono required autoFocus /> : null}
-        <CodeBox text={text} onChange={setText} label="The policy's rules" />
-      </ActionForm>
-      {pending === undefined ? null : (
-        <ConfirmDialog
-          label="Save"
-          question={`Save ${name || 'this policy'}?`}
-          change={pending}
-          isDangerous={false}
-          onConfirm={() => save(pending)}
-          onClose={() => setPending(undefined)}
+        {name === '' ? (
+          <TextField
+            name="name"
+            label="Name"
+            value={edit.input.name}
+            isMono
+            required
+            autoFocus
+            onInput={(typed) => edit.update((input) => ({ ...input, name: typed }))}
+          />
+        ) : null}
+        <CodeBox
+          text={edit.input.text}
+          onChange={(text) => edit.update((input) => ({ ...input, text }))}
+          label="The policy's rules"
         />
-      )}
+        <EditStatus edit={edit} renderChanges={renderRuleChanges} />
+      </ActionForm>
+      {impactDialog}
+    </>
+  );
+}
+
+const getRules = (policy: JsonObject): string => asString(policy['policy']);
+
+function renderRuleChanges(before: JsonObject, after: JsonObject): JSX.Element {
+  const { start, removed, added } = findLineChange(getRules(before), getRules(after));
+  if (removed.length + added.length === 0) return <p class="muted">The rules are unchanged.</p>;
+  return (
+    <>
+      <strong>Their changes, from line {start + 1}</strong>
+      <pre>{[...removed.map((line) => `- ${line}`), ...added.map((line) => `+ ${line}`)].join('\n')}</pre>
     </>
   );
 }

@@ -9,13 +9,14 @@ import {
   type SecretVersion,
 } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
-import { toApiError, useQuery } from '../api/use-query.ts';
-import { LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
+import { useQuery } from '../api/use-query.ts';
+import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { formatDuration, formatLocalTime, useNow } from '../components/time.tsx';
 import { buildLink } from '../router.ts';
 import { ConfirmButton } from '../components/confirm-button.tsx';
 import { getEntityPath, PrincipalLink } from '../reports/links.tsx';
-import { SecretDiff } from './secret-diff.tsx';
+import { FieldDiff } from '../components/field-diff.tsx';
+import { ActionButton } from '../components/action.tsx';
 
 export interface VersionsProps {
   readonly mount: KvMount;
@@ -87,17 +88,18 @@ function VersionActions({
   mount,
   name,
   version,
+  history,
   onChange,
 }: VersionsProps & { readonly version: SecretVersion }): JSX.Element | null {
   const session = useSession();
-  const [errorMessage, setErrorMessage] = useState('');
   const isDeleted = !Number.isNaN(version.deletedMs);
   const kind = isDeleted ? 'undelete' : 'delete';
   if (version.isDestroyed || !session.permissions.can(buildKvPolicyPath(mount, kind, name), 'update')) return null;
   const change = async (): Promise<void> => {
     const path = buildKvApiPath(mount, kind, name);
-    await session.request(path, { method: 'POST', body: { versions: [version.number] } });
-    onChange();
+    await session
+      .request(path, { method: 'POST', precondition: history.state, body: { versions: [version.number] } })
+      .finally(onChange);
   };
   if (!isDeleted)
     return (
@@ -116,17 +118,9 @@ function VersionActions({
       </ConfirmButton>
     );
   return (
-    <>
-      <ErrorMessage text={errorMessage} />
-      <button
-        type="button"
-        class="quiet"
-        aria-label={`Undelete version ${version.number}`}
-        onClick={() => void change().catch((error: unknown) => setErrorMessage(toApiError(error).message))}
-      >
-        Undelete
-      </button>
-    </>
+    <ActionButton label={`Undelete version ${version.number}`} onAction={change}>
+      Undelete
+    </ActionButton>
   );
 }
 
@@ -149,7 +143,7 @@ function VersionDiff({ mount, name, versions: [older, newer] }: VersionDiffProps
   if (both.kind === 'failed') return <ApiErrorNotice error={both.error} resource="one of these versions" />;
   if (both.kind === 'loading') return <LoadingIndicator resource="both versions" />;
   return (
-    <SecretDiff
+    <FieldDiff
       {...both.value}
       title={`Changes from version ${older} to ${newer}`}
       headings={[`Version ${older}`, `Version ${newer}`]}

@@ -1,4 +1,4 @@
-import { listReferencedNames, toEditableSecret } from '@lockstep/service/editable-secret';
+import { listReferencedNames } from '@lockstep/service/editable-secret';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { ApiError } from '../api/request.ts';
@@ -13,7 +13,7 @@ import {
   type SecretHistory,
   formatValue,
   type SecretValue as KvValue,
-  readSecret,
+  findSecret,
 } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { type QueryState, useQuery } from '../api/use-query.ts';
@@ -27,6 +27,7 @@ import { SecretEditor } from './edit-secret.tsx';
 import { SecretVersionList, type VersionsProps } from './secret-versions.tsx';
 import { canReadReport } from '../api/access-reports.ts';
 import { SecretAccess } from './inventory/path.tsx';
+import { joinStates, type SeenState, unknownState } from '../api/precondition.ts';
 
 interface SecretProps {
   readonly mount: KvMount;
@@ -34,7 +35,13 @@ interface SecretProps {
   readonly query: URLSearchParams;
 }
 
-const noHistory: SecretHistory = { versions: [], current: 0, customMetadata: {}, nextRotationMs: Number.NaN };
+const noHistory: SecretHistory = {
+  versions: [],
+  current: 0,
+  customMetadata: {},
+  nextRotationMs: Number.NaN,
+  state: unknownState,
+};
 
 /** Page that shows a secret's masked value, versions and actions. */
 export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
@@ -46,7 +53,7 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
   if (history.kind === 'loading' || value.kind === 'loading') return <LoadingIndicator resource="the secret" />;
   if (history.kind === 'failed') return <ApiErrorNotice error={history.error} resource="this secret" />;
   const info = history.value;
-  const secret = value.kind === 'loaded' ? value.value : undefined;
+  const secret = value.kind === 'loaded' && value.value.isLive ? value.value : undefined;
   const exists = info.versions.length > 0 || value.kind === 'failed' || secret !== undefined;
   const isDenied = value.kind === 'failed' && value.error.status === 403;
   if (query.has('edit') && value.kind === 'failed' && !isDenied)
@@ -56,8 +63,12 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
       <SecretEditor
         mount={mount}
         name={name}
-        initialValue={value.kind === 'failed' ? undefined : toEditableSecret(secret ?? { fields: {}, references: {} })}
-        cas={Math.max(info.current, secret?.version ?? 0)}
+        secret={
+          value.kind === 'loaded'
+            ? value.value
+            : { fields: {}, references: {}, version: info.current, isLive: true, state: info.state }
+        }
+        isReadable={value.kind === 'loaded'}
         onDone={() => {
           reload();
           navigate(secretLink);
@@ -86,6 +97,7 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
             <DeleteButton
               mount={mount}
               name={name}
+              state={joinStates(info.state, value.kind === 'loaded' ? value.value.state : unknownState)}
               // True only if the latest version is known to be deleted. An unreadable or older version does not count.
               isDeleted={value.kind === 'loaded' && secret === undefined && shown === info.current}
               onDone={refresh}
@@ -129,8 +141,7 @@ function Details(props: VersionsProps): JSX.Element {
 
 interface SecretQueries {
   readonly history: QueryState<SecretHistory>;
-  /** The value is undefined if the version is deleted or does not exist. */
-  readonly value: QueryState<KvValue | undefined>;
+  readonly value: QueryState<KvValue>;
   readonly refresh: () => void;
   /** Unlike `refresh`, discards the old version at once, so that it cannot be edited. */
   readonly reload: () => void;
@@ -147,11 +158,7 @@ function useSecret(mount: KvMount, name: string, version: number | undefined): S
   );
   const current = history.kind === 'loaded' ? history.value.current : 0;
   const [value, refreshValue] = useQuery(`value ${name} ${version ?? ''} ${current} ${reloadCount}`, (signal) =>
-    readSecret(session, mount, name, {
-      ...(version === undefined ? {} : { version }),
-      withReferences: true,
-      signal,
-    }).catch(fallbackOnStatus(undefined, 404)),
+    findSecret(session, mount, name, { version, signal }),
   );
   return {
     history,
@@ -220,10 +227,11 @@ interface DeleteButtonProps {
   readonly mount: KvMount;
   readonly name: string;
   readonly isDeleted: boolean;
+  readonly state: SeenState;
   readonly onDone: () => void;
 }
 
-function DeleteButton({ mount, name, isDeleted, onDone }: DeleteButtonProps): JSX.Element {
+function DeleteButton({ mount, name, isDeleted, state, onDone }: DeleteButtonProps): JSX.Element {
   const session = useSession();
   const isPermanent = isDeleted || !mount.isVersioned;
   const kind = isDeleted ? 'metadata' : 'data';
@@ -233,9 +241,10 @@ function DeleteButton({ mount, name, isDeleted, onDone }: DeleteButtonProps): JS
       <ConfirmButton
         label="Delete"
         question={isPermanent ? `Permanently delete ${name}?` : `Delete ${name}?`}
+        {...(isPermanent ? { confirmation: name } : {})}
         change={{ operation: 'delete', path }}
         onConfirm={async () => {
-          await session.request(buildKvApiPath(mount, kind, name), { method: 'DELETE' });
+          await session.request(buildKvApiPath(mount, kind, name), { method: 'DELETE', precondition: state });
           if (isPermanent) navigate(buildLink('secrets', [mount.path, ...name.split('/').slice(0, -1), '']));
           else onDone();
         }}

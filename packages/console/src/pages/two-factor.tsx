@@ -30,6 +30,7 @@ function EnrollmentForm({ onGenerated }: { readonly onGenerated: (secret: JsonOb
   const generate = async (field: (name: string) => string): Promise<void> => {
     const { data } = await request(`${path}/generate`, {
       method: 'POST',
+      precondition: { exempt: 'login' },
       body: { method_id: field('method').trim() },
       namespace,
     });

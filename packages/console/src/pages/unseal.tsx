@@ -22,6 +22,7 @@ export function UnsealPage({ status }: { readonly status: JsonObject }): JSX.Ele
     try {
       const { data } = await callApi('sys/unseal', {
         method: 'POST',
+        precondition: { exempt: 'operation' },
         body: { key: asString(new FormData(form).get('key')).trim() },
       });
       setProgress(asNumber(data['progress']));

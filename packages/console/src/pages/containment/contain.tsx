@@ -5,9 +5,8 @@ import { callContainment, previewContainment } from '../../api/containment.ts';
 import { useSession } from '../../api/session.ts';
 import { ConfirmDialog } from '../../components/confirm-button.tsx';
 import { formatCount } from '../../components/count.ts';
-import { ActionForm, Dialog, SelectField, TextField } from '../../components/forms.tsx';
+import { ActionForm, SelectField, TextField } from '../../components/forms.tsx';
 import { Breadcrumbs } from '../../components/navigation.tsx';
-import { Warnings } from '../../components/response-fields.tsx';
 import { buildLink, navigate } from '../../router.ts';
 import { containmentBreadcrumbs } from './containments.tsx';
 import { CredentialTable, ExposedLists, formatCredentialCounts, Limits } from './lists.tsx';
@@ -124,7 +123,6 @@ function describeEffect({
 function ContainButton({ body, preview }: DryRun): JSX.Element {
   const { request } = useSession();
   const [isOpen, setOpen] = useState(false);
-  const [result, setResult] = useState<{ readonly link: string; readonly warnings: readonly string[] }>();
   const label = body.since === '0s' ? 'Offboard' : 'Contain';
   const confirmation = preview.blocks_caller
     ? 'block my login'
@@ -132,10 +130,8 @@ function ContainButton({ body, preview }: DryRun): JSX.Element {
       ? 'revoke all'
       : undefined;
   const contain = async (): Promise<void> => {
-    const { data, warnings } = await callContainment(request, 'contain', { ...body, force: preview.blocks_caller });
-    const link = buildLink('access', ['containment', data.containment.id]);
-    if (warnings.length === 0) navigate(link);
-    else setResult({ link, warnings });
+    const { containment } = await callContainment(request, 'contain', { ...body, force: preview.blocks_caller });
+    navigate(buildLink('access', ['containment', containment.id]));
   };
   return (
     <div>
@@ -153,12 +149,6 @@ function ContainButton({ body, preview }: DryRun): JSX.Element {
           {describeEffect(preview)} A release does not restore revoked credentials.
         </ConfirmDialog>
       ) : null}
-      {result === undefined ? null : (
-        <Dialog title="Contained, with a warning" onClose={() => navigate(result.link)}>
-          <Warnings warnings={result.warnings} />
-          <a href={result.link}>See the status</a>
-        </Dialog>
-      )}
     </div>
   );
 }

@@ -4,17 +4,19 @@ import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { callContainment, readStatusPage, readWholeStatus, rotateAccounts } from '../../api/containment.ts';
 import { useSession } from '../../api/session.ts';
-import { toApiError, useQuery } from '../../api/use-query.ts';
+import { useQuery } from '../../api/use-query.ts';
 import { ConfirmButton } from '../../components/confirm-button.tsx';
 import { downloadFile } from '../../components/download.ts';
 import { Breadcrumbs } from '../../components/navigation.tsx';
-import { ApiErrorNotice, ErrorMessage } from '../../components/notices.tsx';
+import { ApiErrorNotice } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { Warnings } from '../../components/response-fields.tsx';
 import { formatLocalTime } from '../../components/time.tsx';
 import { getEntityPath, PrincipalLink } from '../../reports/links.tsx';
 import { containmentBreadcrumbs, stateLabels } from './containments.tsx';
 import { CredentialTable, ExposedLists, formatCredentialCounts, Limits } from './lists.tsx';
+import { ActionButton } from '../../components/action.tsx';
+import { CheckTime } from '../../components/check-time.tsx';
 
 const endingPollIntervalMs = 2_000;
 const idlePollIntervalMs = 60_000;
@@ -26,7 +28,7 @@ export function ContainmentPage({ id }: { readonly id: string }): JSX.Element {
   const latest = useRef<ContainmentStatus>(undefined);
   const [query, refresh] = useQuery(
     id,
-    async () => (latest.current = (await callContainment(request, 'status', { principal: id })).data),
+    async () => (latest.current = await callContainment(request, 'status', { principal: id })),
     (latest.current?.containment.state ?? 'ending') === 'ending' ? endingPollIntervalMs : idlePollIntervalMs,
   );
   const status = query.kind === 'loaded' ? query.value : latest.current;
@@ -40,6 +42,7 @@ export function ContainmentPage({ id }: { readonly id: string }): JSX.Element {
     <>
       <Breadcrumbs links={containmentBreadcrumbs} current="Status" />
       <Header status={status} onChange={refresh} />
+      <CheckTime query={query} />
       <History {...status.containment} />
       {query.kind === 'failed' ? (
         <ApiErrorNotice error={query.error} resource="the current status" />
@@ -62,12 +65,12 @@ interface HeaderProps {
 function Header({ status: { containment, replace, logins }, onChange }: HeaderProps): JSX.Element {
   const { request, permissions } = useSession();
   const { id: principal, name, state } = containment;
-  const [warnings, setWarnings] = useState<readonly string[]>([]);
+  const [outcomes, setOutcomes] = useState<readonly string[]>([]);
   const rotate = async (): Promise<void> => {
-    setWarnings(await rotateAccounts(request, principal));
+    setOutcomes(await rotateAccounts(request, principal));
   };
   const release = async (): Promise<void> => {
-    setWarnings((await callContainment(request, 'release', { principal })).warnings);
+    await callContainment(request, 'release', { principal });
     onChange();
   };
   const mayHaveAccounts = replace.total > replace.items.length || replace.items.some(isRotatable);
@@ -97,16 +100,14 @@ function Header({ status: { containment, replace, logins }, onChange }: HeaderPr
           <ExportButton {...containment} />
         </span>
       </header>
-      <Warnings warnings={warnings} />
+      <Warnings warnings={outcomes} />
     </>
   );
 }
 
 function ExportButton({ id: principal, name }: Containment): JSX.Element {
   const { request, namespace } = useSession();
-  const [errorMessage, setErrorMessage] = useState('');
   const exportRecord = async (): Promise<void> => {
-    setErrorMessage('');
     const record = {
       exported_time: new Date().toISOString(),
       namespace,
@@ -118,15 +119,9 @@ function ExportButton({ id: principal, name }: Containment): JSX.Element {
     );
   };
   return (
-    <>
-      <button
-        type="button"
-        onClick={() => void exportRecord().catch((error: unknown) => setErrorMessage(toApiError(error).message))}
-      >
-        Export incident record
-      </button>
-      <ErrorMessage text={errorMessage} />
-    </>
+    <ActionButton isPrimary onAction={exportRecord}>
+      Export incident record
+    </ActionButton>
   );
 }
 

@@ -5,7 +5,7 @@ import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { Dialog } from '../../components/forms.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
-import { SecretDiff } from '../secret-diff.tsx';
+import { FieldDiff } from '../../components/field-diff.tsx';
 
 export interface ComparedValue {
   readonly label: string;
@@ -50,7 +50,7 @@ function ValueComparison({ name, sides, onClose }: ComparisonProps): JSX.Element
             return after === undefined ? (
               []
             ) : (
-              <SecretDiff
+              <FieldDiff
                 key={before.label}
                 title={`Differences between ${before.label} and ${after.label}`}
                 headings={[before.label, after.label]}

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { asString, asStringArray, type JsonObject } from '../../api/fields.ts';
 import { listMounts } from '../../api/mounts.ts';
-import { encodePath, type Requester } from '../../api/request.ts';
+import { encodePath, type Requester, readState } from '../../api/request.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { SelectField } from '../../components/forms.tsx';
@@ -14,6 +14,7 @@ import { type FormSchema, readRouteForm } from '../../forms/schema.ts';
 import { buildLink } from '../../router.ts';
 import { IssueCertificateDialog } from '../issue-certificate.tsx';
 import { advance, Guide, initialProgress, MountStep, type Progress, ResourceStep } from './steps.tsx';
+import type { Precondition, SeenState } from '../../api/precondition.ts';
 
 const rootTtl = '87600h';
 const intermediateTtl = '43800h';
@@ -39,7 +40,7 @@ export function CaGuide({ path }: { readonly path: string }): JSX.Element {
             name="web"
             isNew
             presets={rolePresets}
-            onSaved={({ entry, response }) => setProgress(advance(progress, entry, response.warnings))}
+            onSaved={({ entry }) => setProgress(advance(progress, entry))}
           />
         </>
       ) : null}
@@ -69,7 +70,14 @@ async function readAuthorityOptions(
   request: Requester,
   mount: string,
   signal: AbortSignal,
-): Promise<{ readonly hasCa: boolean; readonly signers: readonly string[]; readonly form: FormSchema }> {
+): Promise<{
+  readonly hasCa: boolean;
+  readonly state: SeenState;
+  readonly signers: readonly string[];
+  readonly form: FormSchema;
+}> {
+  // The state is read first, so that it is never newer than the list.
+  const state = await readState(request, `${encodePath(mount)}/issuers?list=true`, signal);
   const [issuers, mounts, form] = await Promise.all([
     listEntries(request, `${mount}/issuers`, signal),
     listMounts(request, 'secret', signal),
@@ -79,7 +87,7 @@ async function readAuthorityOptions(
     .filter(({ name }) => !omittedFields.includes(name))
     .map((field) => ({ ...field, isRequired: field.name === 'common_name' }));
   const signers = mounts.filter(({ type, path }) => type === 'pki' && path !== mount).map(({ path }) => path);
-  return { hasCa: issuers.length > 0, signers, form: { ...form, fields } };
+  return { hasCa: issuers.length > 0, state, signers, form: { ...form, fields } };
 }
 
 function AuthorityStep(props: {
@@ -99,7 +107,7 @@ function AuthorityStep(props: {
   });
   return (
     <QueryResult query={options} resource="the CA">
-      {({ hasCa, signers, form }) =>
+      {({ hasCa, state, signers, form }) =>
         hasCa ? (
           <>
             <p>This mount already has a CA.</p>
@@ -113,12 +121,13 @@ function AuthorityStep(props: {
               The private key never leaves the cluster. Without a TTL, a root lasts ten years and an intermediate five.
             </p>
             <GeneratedForm
+              draftKey={`${mount} CA`}
               form={form}
               submitLabel="Continue"
               declare={({ changes }) => declare(changes)}
               onSubmit={async ({ changes }) => {
-                const warnings = await generateCa(request, { mount, signer }, withTtl(changes));
-                onDone(advance(progress, declare(changes), warnings));
+                await generateCa(request, { mount, signer, state }, withTtl(changes));
+                onDone(advance(progress, declare(changes)));
               }}
             >
               <SelectField
@@ -139,22 +148,32 @@ function AuthorityStep(props: {
   );
 }
 
-/** Generates a root CA, or an intermediate CA if `signer` names a mount. Returns the server's warnings. */
+/** Generates a root CA, or an intermediate CA if `signer` names a mount. */
 async function generateCa(
   request: Requester,
-  { mount, signer }: { readonly mount: string; readonly signer: string },
+  { mount, signer, state }: { readonly mount: string; readonly signer: string; readonly state: SeenState },
   fields: JsonObject,
-): Promise<readonly string[]> {
-  const post = (path: string, body: JsonObject): ReturnType<Requester> =>
-    request(encodePath(path), { method: 'POST', body });
-  if (signer === '') return (await post(`${mount}/root/generate/internal`, fields)).warnings;
+): Promise<void> {
+  const post = (
+    path: string,
+    body: JsonObject,
+    precondition: Precondition = { exempt: 'continuation' },
+  ): ReturnType<Requester> => request(encodePath(path), { method: 'POST', precondition, body });
+  if (signer === '') {
+    await post(`${mount}/root/generate/internal`, fields, state);
+    return;
+  }
   const { key_type, key_bits, key_name, issuer_name, ...subject } = fields;
-  const { data } = await post(`${mount}/intermediate/generate/internal`, {
-    common_name: fields['common_name'],
-    key_type,
-    key_bits,
-    key_name,
-  });
+  const { data } = await post(
+    `${mount}/intermediate/generate/internal`,
+    {
+      common_name: fields['common_name'],
+      key_type,
+      key_bits,
+      key_name,
+    },
+    state,
+  );
   const signed = await post(`${signer}/root/sign-intermediate`, { ...subject, csr: data['csr'], format: 'pem_bundle' });
   const imported = await post(`${mount}/intermediate/set-signed`, {
     certificate: asString(signed.data['certificate']),
@@ -162,5 +181,4 @@ async function generateCa(
   const [issuer = ''] = asStringArray(imported.data['imported_issuers']);
   await post(`${mount}/config/issuers`, { default: issuer });
   if (issuer_name !== undefined) await post(`${mount}/issuer/${issuer}`, { issuer_name });
-  return [...new Set([...signed.warnings, ...imported.warnings])];
 }

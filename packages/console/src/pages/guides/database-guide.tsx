@@ -68,10 +68,10 @@ export function DatabaseGuide({ path }: { readonly path: string }): JSX.Element 
           name={connection}
           isNew={connection === ''}
           presets={{ ...preset.connection, allowed_roles: 'app' }}
-          onSaved={({ name, changes, entry, response }) => {
+          onSaved={({ name, changes, entry }) => {
             setCreated({ ...created, connection: name });
             setAllowedRole(asStringArray(changes['allowed_roles']).find((item) => !item.includes('*')) ?? '');
-            setProgress(advance(progress, entry, response.warnings));
+            setProgress(advance(progress, entry));
           }}
         />
       ) : null}
@@ -82,9 +82,9 @@ export function DatabaseGuide({ path }: { readonly path: string }): JSX.Element 
           name={role || allowedRole}
           isNew={role === ''}
           presets={{ db_name: connection, creation_statements: preset.statements, default_ttl: '1h', max_ttl: '24h' }}
-          onSaved={({ name, entry, response }) => {
+          onSaved={({ name, entry }) => {
             setCreated({ ...created, role: name });
-            setProgress(advance(progress, entry, response.warnings));
+            setProgress(advance(progress, entry));
           }}
         />
       ) : null}
@@ -118,7 +118,8 @@ function TestStep({ path, onBack }: { readonly path: string; readonly onBack: (s
   const [attempt, setAttempt] = useState(0);
   const [report] = useQuery(
     `${path} ${attempt}`,
-    async () => (await request(encodePath(path), { method: 'POST', body: {} })).data,
+    async () =>
+      (await request(encodePath(path), { method: 'POST', precondition: { exempt: 'issuance' }, body: {} })).data,
   );
   return (
     <>

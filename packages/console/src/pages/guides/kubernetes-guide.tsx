@@ -29,7 +29,7 @@ export function KubernetesGuide({ path }: { readonly path: string }): JSX.Elemen
             path="config"
             name=""
             isNew={false}
-            onSaved={({ entry, response }) => setProgress(advance(progress, entry, response.warnings))}
+            onSaved={({ entry }) => setProgress(advance(progress, entry))}
           />
         </>
       ) : null}
@@ -42,9 +42,9 @@ export function KubernetesGuide({ path }: { readonly path: string }): JSX.Elemen
             name=""
             isNew
             presets={{ token_ttl: '1h' }}
-            onSaved={({ name, entry, response }) => {
+            onSaved={({ name, entry }) => {
               setRole(name);
-              setProgress(advance(progress, entry, response.warnings));
+              setProgress(advance(progress, entry));
             }}
           />
         </>

@@ -7,12 +7,11 @@ import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { Breadcrumbs } from '../../components/navigation.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
-import { Warnings } from '../../components/response-fields.tsx';
 import { type ClusterFileEntry, declareMount } from '../../forms/cluster-file.ts';
 import type { Draft } from '../../forms/draft.ts';
 import { ClusterFile, Disclosure, GeneratedForm } from '../../forms/generated-form.tsx';
 import { ResourceForm, type SavedResource } from '../../forms/resource-form.tsx';
-import { readResource } from '../../forms/resources.ts';
+import { readSeenResource } from '../../forms/resources.ts';
 import { listResourceTypes, readMountDocument } from '../../forms/schema.ts';
 import { buildLink } from '../../router.ts';
 
@@ -23,15 +22,13 @@ export interface Progress {
   readonly mount: string;
   /** Declarations of the resources that the guide has written. */
   readonly entries: readonly ClusterFileEntry[];
-  /** The server's warnings about the previous step. */
-  readonly warnings: readonly string[];
 }
 
-export const initialProgress: Progress = { step: 0, mount: '', entries: [], warnings: [] };
+export const initialProgress: Progress = { step: 0, mount: '', entries: [] };
 
-export function advance(progress: Progress, entry?: ClusterFileEntry, warnings: readonly string[] = []): Progress {
+export function advance(progress: Progress, entry?: ClusterFileEntry): Progress {
   const entries = entry === undefined ? progress.entries : [...progress.entries, entry];
-  return { ...progress, step: progress.step + 1, entries, warnings };
+  return { ...progress, step: progress.step + 1, entries };
 }
 
 interface GuideProps {
@@ -41,7 +38,7 @@ interface GuideProps {
   readonly children: ComponentChildren;
 }
 
-export function Guide({ title, steps, progress: { step, entries, warnings }, children }: GuideProps): JSX.Element {
+export function Guide({ title, steps, progress: { step, entries }, children }: GuideProps): JSX.Element {
   const list = useRef<HTMLOListElement>(null);
   // The focused button disappears with its step, so move the focus to the start of the next one.
   useLayoutEffect(() => {
@@ -58,7 +55,6 @@ export function Guide({ title, steps, progress: { step, entries, warnings }, chi
           </li>
         ))}
       </ol>
-      <Warnings warnings={warnings} />
       {children}
       {step === steps.length - 1 ? (
         <div class="generated">
@@ -83,6 +79,7 @@ export function MountStep({ settings, isAuth = false, path, onDone }: MountStepP
   const toPath = (name: string): string => `${isAuth ? 'auth/' : ''}${trimSlashes(name)}`;
   return (
     <GeneratedForm
+      draftKey={`guide ${JSON.stringify(settings)}`}
       form={{ summary: '', fields: [], update: 'none' }}
       nameField={{ label: 'Mount path', value: path, hint: 'A new path, or an existing mount to continue with' }}
       submitLabel="Continue"
@@ -118,7 +115,7 @@ export function ResourceStep({ mount, path, name, presets, isNew, onSaved }: Res
     if (type === undefined) throw new Error(`${mount}/ has no ${path}`);
     return {
       resource: { type, name },
-      stored: isNew ? undefined : await readResource(request, { type, name }, signal),
+      seen: isNew ? undefined : await readSeenResource(request, { type, name }, signal),
     };
   });
   return (

@@ -1,17 +1,21 @@
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { hasStatus, type Requester } from '../../api/request.ts';
 import { type Session, useSession } from '../../api/session.ts';
-import { toApiError } from '../../api/use-query.ts';
+import { toApiError, type QueryState, useQuery } from '../../api/use-query.ts';
 import { formatCount } from '../../components/count.ts';
 import { accessChecks, accessRequestCheck } from './access-checks.ts';
 import { type Check, checks, type Finding } from './checks.ts';
 import { publicCertificateCheck } from './public-certificates.ts';
 import { serviceChecks } from './service-checks.ts';
+import { CheckTime } from '../../components/check-time.tsx';
 
 /** In the order of the page. */
 const states = ['Attention', 'Not checked', 'Incomplete', 'Checking', 'OK'] as const;
 const detailsMax = 5;
+const deniedSummary = 'Permission denied';
+/** Each round adds about a dozen entries to the audit log. */
+const pollIntervalMs = 30_000;
 
 interface Result extends Pick<Finding, 'summary' | 'details'> {
   readonly check: Check;
@@ -26,13 +30,15 @@ export function AttentionList(): JSX.Element {
   );
   const allowed = relevant.filter(({ isAllowed }) => isAllowed(session.permissions, session.mounts));
   const skipped = relevant.filter((check) => !allowed.includes(check)).map(({ title }) => title.toLowerCase());
-  const results = useResults(allowed).toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
+  const [found, round] = useResults(allowed);
+  const results = found.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
   const [style, verdict] = summarize(results);
   return (
     <section class="attention" aria-label="Checks">
       <p class={`verdict ${style}`} role="status">
         <strong>{verdict}</strong>
       </p>
+      <CheckTime query={round} />
       <ul class="rows checks" aria-label="Status">
         {results.map((result) => (
           <ResultRow key={result.check.title} {...result} />
@@ -43,18 +49,20 @@ export function AttentionList(): JSX.Element {
   );
 }
 
-function useResults(allowed: readonly Check[]): readonly Result[] {
+/** Returns each result as soon as it is known, and the state of the whole round. */
+function useResults(allowed: readonly Check[]): readonly [readonly Result[], QueryState<unknown>] {
   const session = useSession();
   const [results, setResults] = useState<ReadonlyMap<Check, Result>>(new Map());
-  useEffect(() => {
-    const controller = new AbortController();
+  const runAll = (signal: AbortSignal): Promise<unknown> => {
     const store = (result: Result): void => {
-      if (!controller.signal.aborted) setResults((earlier) => new Map(earlier).set(result.check, result));
+      if (!signal.aborted) setResults((earlier) => new Map(earlier).set(result.check, result));
     };
-    for (const check of allowed) void runCheck(check, session, controller.signal).then(store);
-    return () => controller.abort();
-  }, [allowed.map(({ title }) => title).join()]);
-  return allowed.map((check) => results.get(check) ?? { check, state: 'Checking', summary: '' });
+    // Repeating a denied check would only add to the audit log.
+    const due = allowed.filter((check) => results.get(check)?.summary !== deniedSummary);
+    return Promise.all(due.map((check) => runCheck(check, session, signal).then(store)));
+  };
+  const [round] = useQuery(allowed.map(({ title }) => title).join(), runAll, pollIntervalMs);
+  return [allowed.map((check) => results.get(check) ?? { check, state: 'Checking', summary: '' }), round];
 }
 
 async function runCheck(check: Check, session: Session, signal: AbortSignal): Promise<Result> {
@@ -63,7 +71,7 @@ async function runCheck(check: Check, session: Session, signal: AbortSignal): Pr
     const { needsAttention, isIncomplete = false, ...text } = await check.run(request, Date.now(), session);
     return { ...text, check, state: needsAttention ? 'Attention' : isIncomplete ? 'Incomplete' : 'OK' };
   } catch (error) {
-    const summary = hasStatus(error, 403) ? 'Permission denied' : toApiError(error).message;
+    const summary = hasStatus(error, 403) ? deniedSummary : toApiError(error).message;
     return { check, state: 'Not checked', summary };
   }
 }

@@ -154,6 +154,7 @@ async function checkMount(
 async function checkLeases(request: Requester): Promise<Finding> {
   const { data, warnings } = await request('sys/leases', {
     query: { type: 'irrevocable', include_child_namespaces: 'true' },
+    showsOwnWarnings: true,
   });
   const details = asObjectArray(data['leases']).map(
     (lease) => `${asString(lease['namespace'])}${asString(lease['lease_id'])}: ${asString(lease['error'])}`,

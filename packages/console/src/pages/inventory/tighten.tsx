@@ -6,7 +6,10 @@ import { EvidenceNote, PeriodTabs } from '../../reports/evidence.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { useReport } from '../../reports/use-report.ts';
 import { buildLink } from '../../router.ts';
-import { PolicyEditor, PolicyHeader } from '../policy.tsx';
+import { PolicyEditor, PolicyHeader, usePolicy } from '../policy.tsx';
+import type { Seen } from '../../api/precondition.ts';
+import type { QueryState } from '../../api/use-query.ts';
+import type { JsonObject } from '../../api/fields.ts';
 
 const columns: Columns<TightenedRule> = {
   Rule: ({ rule }) => <code>{rule}</code>,
@@ -16,27 +19,45 @@ const columns: Columns<TightenedRule> = {
 
 /** Page that proposes a policy without its unused grants. An empty `since` selects the whole record. */
 export function TightenPage({ name, since }: { readonly name: string; readonly since: string }): JSX.Element {
-  const query = useReport('tighten', { policy: name, ...(since === '' ? {} : { since }) });
+  const policy = usePolicy(name);
   return (
     <>
-      <PolicyHeader name={name} current="tighten" />
+      <PolicyHeader name={name} policy={policy} current="tighten" />
       <header class="title">
         <h2>The smallest policy for the recorded uses</h2>
         <PeriodTabs href={buildLink('access', ['tighten', name])} since={since} />
       </header>
-      <QueryResult query={query} resource="the tightened policy">
-        {({ report, select }) => (
-          <>
-            <p>
-              The record has {formatCount(report.caller_count, 'caller')} with this policy.{' '}
-              {report.is_changed ? 'Nothing changes until you save the text below.' : 'No grant can be removed.'}
-            </p>
-            <EvidenceNote {...report} />
-            <PagedTable title="Current rules" source={select(({ rules }) => rules)} columns={columns} />
-            {report.is_changed ? <PolicyEditor name={name} proposal={report.policy} /> : null}
-          </>
-        )}
-      </QueryResult>
+      {policy.kind === 'loading' ? null : <Proposal name={name} since={since} policy={policy} />}
     </>
+  );
+}
+
+interface ProposalProps {
+  readonly name: string;
+  readonly since: string;
+  /** It is read before the report, so that its state is never newer than the rules of the proposal. */
+  readonly policy: QueryState<Seen<JsonObject>>;
+}
+
+function Proposal({ name, since, policy }: ProposalProps): JSX.Element {
+  const query = useReport('tighten', { policy: name, ...(since === '' ? {} : { since }) });
+  return (
+    <QueryResult query={query} resource="the tightened policy">
+      {({ report, select }) => (
+        <>
+          <p>
+            The record has {formatCount(report.caller_count, 'caller')} with this policy.{' '}
+            {report.is_changed ? 'Nothing changes until you save the text below.' : 'No grant can be removed.'}
+          </p>
+          <EvidenceNote {...report} />
+          <PagedTable title="Current rules" source={select(({ rules }) => rules)} columns={columns} />
+          {report.is_changed ? (
+            <QueryResult query={policy} resource="this policy">
+              {(seen) => <PolicyEditor name={name} seen={seen} proposal={report.policy} />}
+            </QueryResult>
+          ) : null}
+        </>
+      )}
+    </QueryResult>
   );
 }

@@ -72,6 +72,7 @@ export function EnableMountPage({ mountClass }: { readonly mountClass: MountClas
       <QueryResult query={form} resource="the mount settings">
         {(schema) => (
           <GeneratedForm
+            draftKey={title}
             form={{
               ...schema,
               fields: schema.fields.map((field) => ({ ...field, isRequired: field.name === 'type' })),

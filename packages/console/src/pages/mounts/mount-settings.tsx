@@ -1,16 +1,19 @@
 import type { ProposedChange } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
 import { canReadReport, mayDeny } from '../../api/access-reports.ts';
-import { buildEnableBody, getMountSystemPath, type Mount, readMountForm } from '../../api/mounts.ts';
+import { buildEnableBody, getMountSystemPath, type Mount, readMountForm, listMounts } from '../../api/mounts.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
-import { ConfirmButton, ConfirmDialog } from '../../components/confirm-button.tsx';
+import { ConfirmButton } from '../../components/confirm-button.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { declareMount } from '../../forms/cluster-file.ts';
-import { GeneratedForm } from '../../forms/generated-form.tsx';
+import { GeneratedForm, type SubmittedValues } from '../../forms/generated-form.tsx';
 import { navigate } from '../../router.ts';
 import { getMountListLink } from './mount-list.tsx';
+import { joinStates, type Seen, type SeenState } from '../../api/precondition.ts';
+import { useImpactConfirmation } from '../../reports/use-impact-confirmation.tsx';
+import { readState } from '../../api/request.ts';
+import type { JsonObject } from '../../api/fields.ts';
 
 interface MountSettingsProps {
   readonly mount: Mount;
@@ -20,63 +23,63 @@ interface MountSettingsProps {
 /** Tunes or disables a mount. */
 export function MountSettings({ mount, onChange }: MountSettingsProps): JSX.Element {
   const { request, permissions } = useSession();
-  const { path, type, settings } = mount;
+  const { path, type } = mount;
   const mountClass = path.startsWith('auth/') ? 'auth' : 'secret';
-  const [form] = useQuery(mountClass, (signal) => readMountForm(request, mountClass, signal));
+  const read = async (signal?: AbortSignal): Promise<Seen<JsonObject>> => {
+    // The state is read first, so that it is never newer than the values shown.
+    const state = await readState(request, `${getMountSystemPath(path)}/tune`, signal);
+    const latest = (await listMounts(request, mountClass, signal)).find((one) => one.path === path);
+    if (latest === undefined) throw new Error(`Someone has disabled ${path}/.`);
+    return { value: latest.settings, state };
+  };
+  const [query, refresh] = useQuery(path, async (signal) => ({
+    // Unlike the settings, this tells the mount from a later one at the same path.
+    mountState: await readState(request, getMountSystemPath(path), signal),
+    seen: await read(signal),
+    schema: await readMountForm(request, mountClass, signal),
+  }));
   const systemPath = decodeURIComponent(getMountSystemPath(path));
   const isTunable = ({ name }: { readonly name: string }): boolean =>
     name !== 'type' && (mount.isPlugin || !name.startsWith('plugin_'));
-  const [isSaved, setSaved] = useState(false);
-  const [pending, setPending] = useState<ProposedChange>();
-  const save = async ({ fields }: ProposedChange): Promise<void> => {
-    await request(`${getMountSystemPath(path)}/tune`, { method: 'POST', body: fields });
-    setSaved(true);
+  const [confirmImpact, impactDialog] = useImpactConfirmation();
+  const save = async ({ changes, precondition }: SubmittedValues): Promise<void> => {
+    const change: ProposedChange = { operation: 'write', path: `${systemPath}/tune`, fields: changes };
+    if (canReadReport(permissions, 'impact') && (await mayDeny(request, change)))
+      await confirmImpact({ question: `Tune ${path}/?`, change });
+    await request(`${getMountSystemPath(path)}/tune`, { method: 'POST', precondition, body: changes });
+    refresh();
     onChange();
   };
   return (
-    <>
-      <QueryResult query={form} resource="the mount settings">
-        {(schema) => (
+    <QueryResult query={query} resource="the mount settings">
+      {({ schema, seen, mountState }) => (
+        <>
           <GeneratedForm
+            draftKey={systemPath}
             form={{ ...schema, fields: schema.fields.filter(isTunable) }}
-            stored={settings}
+            source={{ seen, read }}
             submitLabel="Save"
+            savedMessage="The settings are saved."
             savePath={`${systemPath}/tune`}
-            declare={({ changes }) => declareMount(path, buildEnableBody({ type, ...settings, ...changes }))}
-            onSubmit={async ({ changes }) => {
-              setSaved(false);
-              const change: ProposedChange = { operation: 'write', path: `${systemPath}/tune`, fields: changes };
-              if (canReadReport(permissions, 'impact') && (await mayDeny(request, change))) setPending(change);
-              else await save(change);
-            }}
+            declare={({ stored, changes }) => declareMount(path, buildEnableBody({ type, ...stored, ...changes }))}
+            onSubmit={save}
           />
-        )}
-      </QueryResult>
-      {pending === undefined ? null : (
-        <ConfirmDialog
-          label="Save"
-          question={`Tune ${path}/?`}
-          change={pending}
-          onConfirm={() => save(pending)}
-          onClose={() => setPending(undefined)}
-        />
+          {impactDialog}
+          {path === 'auth/token' || !permissions.can(systemPath, 'delete') ? null : (
+            <DisableButton path={path} mountClass={mountClass} state={joinStates(mountState, seen.state)} />
+          )}
+        </>
       )}
-      {isSaved ? (
-        <p class="verdict" role="status">
-          The settings are saved.
-        </p>
-      ) : null}
-      {path === 'auth/token' || !permissions.can(systemPath, 'delete') ? null : (
-        <DisableButton path={path} mountClass={mountClass} />
-      )}
-    </>
+    </QueryResult>
   );
 }
 
 function DisableButton({
   path,
   mountClass,
+  state,
 }: {
+  readonly state: SeenState;
   readonly path: string;
   readonly mountClass: 'auth' | 'secret';
 }): JSX.Element {
@@ -88,7 +91,7 @@ function DisableButton({
       confirmation={path}
       change={{ operation: 'delete', path: decodeURIComponent(getMountSystemPath(path)) }}
       onConfirm={async () => {
-        await request(getMountSystemPath(path), { method: 'DELETE' });
+        await request(getMountSystemPath(path), { method: 'DELETE', precondition: state });
         navigate(getMountListLink(mountClass).href);
       }}
     >

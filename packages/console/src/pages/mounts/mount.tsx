@@ -5,7 +5,7 @@ import { ApiError, type Requester } from '../../api/request.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { Breadcrumbs, type Link, LinkList, Tabs } from '../../components/navigation.tsx';
-import { EmptyState, ErrorMessage } from '../../components/notices.tsx';
+import { ErrorMessage, NoItems } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { formatLoginNames, getResourcePath, listResources } from '../../forms/resources.ts';
 import {
@@ -179,7 +179,7 @@ function Collection({ type }: { readonly type: ResourceType }): JSX.Element {
       <QueryResult query={entries} resource={`the ${plural}`}>
         {(found) =>
           found.length === 0 ? (
-            <EmptyState title={`No ${plural}`} />
+            <NoItems noun={plural} reason="none" />
           ) : (
             <LinkList
               rows={found.map((entry) => ({

@@ -8,9 +8,9 @@ import { ConfirmButton } from '../../components/confirm-button.tsx';
 import { Dialog } from '../../components/forms.tsx';
 import { Breadcrumbs, type Link } from '../../components/navigation.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
-import { ResponseFields, Warnings } from '../../components/response-fields.tsx';
+import { ResponseFields } from '../../components/response-fields.tsx';
 import { ResourceForm } from '../../forms/resource-form.tsx';
-import { getResourcePath, readResource, type ResourceRef } from '../../forms/resources.ts';
+import { getResourcePath, type ResourceRef, readSeenResource } from '../../forms/resources.ts';
 import { capitalize, isPrincipalType } from '../../forms/schema.ts';
 import { navigate } from '../../router.ts';
 import { ObjectTabs } from '../inventory/object-tabs.tsx';
@@ -18,6 +18,8 @@ import { DerivedNotice } from '../services/derived-notice.tsx';
 import { CertificateStatus } from './certificate-status.tsx';
 import { buildMountLink } from './mount-list.tsx';
 import { TeamDerivedNotice, useDerivingTeam } from '../teams/notices.tsx';
+import type { SeenState } from '../../api/precondition.ts';
+import { OnlyCopyDialog } from '../../components/only-copy-dialog.tsx';
 
 interface ResourcePageProps {
   /** An empty name in a collection stands for a new resource. */
@@ -31,13 +33,14 @@ export function ResourcePage({ resource, links, backLink }: ResourcePageProps): 
   const { request } = useSession();
   const { type, name } = resource;
   const isNew = type.isCollection && name === '';
-  const [stored] = useQuery(getResourcePath(resource), async (signal) => {
-    const found = isNew ? undefined : await readResource(request, resource, signal);
+  const [stored, refresh] = useQuery(getResourcePath(resource), async (signal) => {
+    const found = isNew ? undefined : await readSeenResource(request, resource, signal);
     if (found === undefined && name !== '') throw new ApiError(404, `${getResourcePath(resource)} does not exist`);
     return found;
   });
   const [saved, setSaved] = useState<ApiResponse>();
-  const values = stored.kind === 'loaded' ? stored.value : undefined;
+  const seen = stored.kind === 'loaded' ? stored.value : undefined;
+  const values = seen?.value;
   const title = isNew ? `New ${type.noun}` : asString(values?.['name']) || name || capitalize(type.noun);
   const team = useDerivingTeam(getResourcePath(resource));
   const goBack = (): void => navigate(backLink);
@@ -45,7 +48,7 @@ export function ResourcePage({ resource, links, backLink }: ResourcePageProps): 
     // The response to a creation can hold a secret that is returned only once, such as a TOTP key.
     const hasSecret =
       values === undefined && type.createForm.update === 'none' && Object.keys(response.data).length > 0;
-    if (hasSecret || response.warnings.length > 0) setSaved(hasSecret ? response : { ...response, data: {} });
+    if (hasSecret) setSaved(response);
     else goBack();
   };
   return (
@@ -53,8 +56,8 @@ export function ResourcePage({ resource, links, backLink }: ResourcePageProps): 
       <Breadcrumbs links={links} current={title} />
       <header class="title">
         <h1 class={name === '' ? undefined : 'mono'}>{title}</h1>
-        {values === undefined || team !== undefined ? null : (
-          <Actions resource={resource} title={title} onDeleted={goBack} />
+        {seen === undefined || team !== undefined ? null : (
+          <Actions resource={resource} title={title} state={seen.state} onChange={refresh} onDeleted={goBack} />
         )}
       </header>
       <DerivedNotice path={getResourcePath(resource)} />
@@ -71,11 +74,12 @@ export function ResourcePage({ resource, links, backLink }: ResourcePageProps): 
       <QueryResult query={stored} resource={`this ${type.noun}`}>
         {(found) =>
           found !== undefined && (type.editForm.update === 'none' || team !== undefined) ? (
-            <ResponseFields data={found} isMasked={() => false} />
+            <ResponseFields data={found.value} isMasked={() => false} />
           ) : (
             <ResourceForm
               resource={resource}
-              stored={found}
+              key={found?.state.tokens.join()}
+              seen={found}
               onSaved={({ response }) => onSaved(response)}
               onCancel={goBack}
             />
@@ -107,10 +111,12 @@ function IdentityNotes({ stored }: { readonly stored: JsonObject }): JSX.Element
 interface ActionsProps {
   readonly resource: ResourceRef;
   readonly title: string;
+  readonly state: SeenState;
+  readonly onChange: () => void;
   readonly onDeleted: () => void;
 }
 
-function Actions({ resource, title, onDeleted }: ActionsProps): JSX.Element {
+function Actions({ resource, title, state, onChange, onDeleted }: ActionsProps): JSX.Element {
   const { request, permissions } = useSession();
   const { type, name } = resource;
   const actions = type.actions
@@ -132,8 +138,9 @@ function Actions({ resource, title, onDeleted }: ActionsProps): JSX.Element {
           onConfirm={async () => {
             const response = await request(
               encodePath(action.path),
-              action.method === 'GET' ? {} : { method: 'POST', body: {} },
+              action.method === 'GET' ? {} : { method: 'POST', precondition: state, body: {} },
             );
+            onChange();
             setResult(
               action.isRotation
                 ? { title: response.warnings.length === 0 ? 'Rotated' : title, response: { ...response, data: {} } }
@@ -146,9 +153,10 @@ function Actions({ resource, title, onDeleted }: ActionsProps): JSX.Element {
         <ConfirmButton
           label="Delete"
           question={`Delete ${title}?`}
+          confirmation={title}
           change={{ operation: 'delete', path: getResourcePath(resource) }}
           onConfirm={async () => {
-            await request(encodePath(getResourcePath(resource)), { method: 'DELETE' });
+            await request(encodePath(getResourcePath(resource)), { method: 'DELETE', precondition: state });
             onDeleted();
           }}
         >
@@ -165,16 +173,25 @@ function ResultDialog(props: {
   readonly response: ApiResponse;
   readonly onClose: () => void;
 }): JSX.Element {
-  const { data, warnings } = props.response;
-  const { barcode, ...fields } = data;
+  const { title, response, onClose } = props;
+  const { barcode, ...fields } = response.data;
+  if (Object.keys(fields).length === 0)
+    return (
+      <Dialog title={title} onClose={onClose}>
+        <button type="button" onClick={onClose}>
+          Done
+        </button>
+      </Dialog>
+    );
   return (
-    <Dialog title={props.title} onClose={props.onClose}>
-      <Warnings warnings={warnings} />
+    <OnlyCopyDialog
+      title={title}
+      fileName={`${title}.json`}
+      text={JSON.stringify(fields, undefined, 2)}
+      onClose={onClose}
+    >
       {typeof barcode === 'string' ? <img alt="QR code of the key" src={`data:image/png;base64,${barcode}`} /> : null}
-      {Object.keys(fields).length === 0 ? null : <ResponseFields data={fields} />}
-      <button type="button" onClick={props.onClose}>
-        Done
-      </button>
-    </Dialog>
+      <ResponseFields data={fields} />
+    </OnlyCopyDialog>
   );
 }

@@ -66,9 +66,6 @@ function PickerDialog({ onClose }: { readonly onClose: () => void }): JSX.Elemen
           ))}
         </ul>
         {matching.length > listedMax ? <small>And {(matching.length - listedMax).toLocaleString()} more.</small> : null}
-        {listed?.warnings.map((warning) => (
-          <small key={warning}>{warning}</small>
-        ))}
       </ActionForm>
     </Dialog>
   );

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { asNumber, asObject, asObjectArray, asString, type JsonObject } from '../../api/fields.ts';
 import { joinNamespace } from '../../api/namespace-path.ts';
-import { encodePath, hasStatus, type Requester } from '../../api/request.ts';
+import { encodePath, hasStatus, type Requester, readSeen } from '../../api/request.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { ConfirmButton } from '../../components/confirm-button.tsx';
@@ -15,6 +15,8 @@ import { GeneratedForm } from '../../forms/generated-form.tsx';
 import { formatLabel, type FormSchema, readRouteForm } from '../../forms/schema.ts';
 import { buildLink, selectNamespace } from '../../router.ts';
 import { IfAllowed } from '../../components/if-allowed.tsx';
+import type { SeenState } from '../../api/precondition.ts';
+import { OnlyCopyDialog } from '../../components/only-copy-dialog.tsx';
 
 /** Returns the API path of a child of the current namespace. */
 export function getNamespacePath(name: string): string {
@@ -45,26 +47,32 @@ const deletionPollIntervalMs = 1_000;
 /** Page that configures, locks and deletes a child of the current namespace. */
 export function NamespacePage({ name, view }: { readonly name: string; readonly view: string }): JSX.Element {
   const { request, namespace } = useSession();
-  const [record, refresh] = useQuery(name, async (signal) => (await request(getNamespacePath(name), { signal })).data);
+  const [record, refresh] = useQuery(name, (signal) => request(getNamespacePath(name), { signal }));
   const [isDeleting, setDeleting] = useState(false);
   const offered = views.filter(({ isRootOnly }) => !isRootOnly || namespace === '');
   const active = offered.find(({ id }) => id === view) ?? metadataView;
-  const isUsable = record.kind === 'loaded' && record.value['tainted'] !== true && !isDeleting;
-  const isLocked = isUsable && record.value['locked'] === true;
+  const isUsable = record.kind === 'loaded' && record.value.data['tainted'] !== true && !isDeleting;
+  const isLocked = isUsable && record.value.data['locked'] === true;
   return (
     <>
       <Breadcrumbs links={[{ name: 'Namespaces', href: buildLink('namespaces') }]} current={name} />
       <header class="title">
         <h1 class="mono">{name}/</h1>
         {isUsable ? (
-          <Actions name={name} isLocked={isLocked} onChange={refresh} onDelete={() => setDeleting(true)} />
+          <Actions
+            name={name}
+            state={record.value.state}
+            isLocked={isLocked}
+            onChange={refresh}
+            onDelete={() => setDeleting(true)}
+          />
         ) : null}
       </header>
       {isLocked ? (
         <p class="waiting">This namespace is locked. It refuses all requests, and its leases still expire.</p>
       ) : null}
       <QueryResult query={record} resource="this namespace">
-        {({ tainted, custom_metadata: metadata }) =>
+        {({ data: { tainted, custom_metadata: metadata } }) =>
           tainted === true || isDeleting ? (
             <DeletionProgress name={name} />
           ) : (
@@ -74,7 +82,13 @@ export function NamespacePage({ name, view }: { readonly name: string; readonly 
                 links={offered.map((item) => ({ name: item.name, href: buildLink('namespaces', [name, item.id]) }))}
                 current={buildLink('namespaces', [name, active.id])}
               />
-              <Settings key={active.id} name={name} view={active} metadata={asObject(metadata)} onChange={refresh} />
+              <Settings
+                key={`${active.id} ${isLocked}`}
+                name={name}
+                view={active}
+                metadata={asObject(metadata)}
+                onChange={refresh}
+              />
             </>
           )
         }
@@ -93,44 +107,40 @@ interface SettingsProps {
 function Settings({ name, view, metadata, onChange }: SettingsProps): JSX.Element {
   const { request } = useSession();
   const path = `${view.folder}/${name}`;
-  const [isSaved, setSaved] = useState(false);
   const [query, refresh] = useQuery(path, async (signal) => ({
     form: await (view === metadataView ? readMetadataForm(request, signal) : readRouteForm(request, path, signal)),
-    stored: (await request(encodePath(path), { signal })).data,
+    seen: await readSeen(request, encodePath(path), signal),
   }));
   const declareFields = (values: JsonObject): JsonObject =>
     view === metadataView ? values : { custom_metadata: metadata, [view.id]: values };
   return (
     <QueryResult query={query} resource="these settings">
-      {({ form, stored }) => (
+      {({ form, seen }) => (
         <>
-          <Usage usage={asObject(stored['usage'])} />
-          {stored['inherited'] === true ? <p class="muted">These values are inherited until you save them.</p> : null}
+          <Usage usage={asObject(seen.value['usage'])} />
+          {seen.value['inherited'] === true ? (
+            <p class="muted">These values are inherited until you save them.</p>
+          ) : null}
           <GeneratedForm
             form={form}
-            stored={stored}
+            draftKey={path}
+            source={{ seen, read: () => readSeen(request, encodePath(path)) }}
+            savedMessage="The settings are saved."
             submitLabel="Save"
             savePath={path}
-            declare={({ changes }) => ({
+            declare={({ stored = {}, changes }) => ({
               section: 'namespaces',
               name,
               fields: declareFields({ ...pickReadableValues(form, stored), ...changes }),
             })}
-            onSubmit={async ({ changes }) => {
-              setSaved(false);
+            onSubmit={async ({ stored, changes, precondition }) => {
               // A write without metadata would remove it.
-              if (view !== metadataView || 'custom_metadata' in changes)
-                await request(encodePath(path), { method: 'POST', body: changes });
-              setSaved(true);
+              const kept = view === metadataView ? { custom_metadata: stored?.['custom_metadata'] } : {};
+              await request(encodePath(path), { method: 'POST', precondition, body: { ...kept, ...changes } });
               refresh();
               onChange();
             }}
           />
-          {isSaved ? (
-            <p class="verdict" role="status">
-              The settings are saved.
-            </p>
-          ) : null}
         </>
       )}
     </QueryResult>
@@ -153,31 +163,33 @@ function Usage({ usage }: { readonly usage: JsonObject }): JSX.Element | null {
 
 interface ActionsProps {
   readonly name: string;
+  readonly state: SeenState;
   readonly isLocked: boolean;
   readonly onChange: () => void;
   readonly onDelete: () => void;
 }
 
-function Actions({ name, isLocked, onChange, onDelete }: ActionsProps): JSX.Element {
+function Actions({ name, state, isLocked, onChange, onDelete }: ActionsProps): JSX.Element {
   const { request, namespace } = useSession();
   const [unlockKey, setUnlockKey] = useState('');
   const lock = async (): Promise<void> => {
     const { data } = await request(`sys/namespaces/api-lock/lock/${encodeURIComponent(name)}`, {
       method: 'POST',
+      precondition: state,
       body: {},
     });
     setUnlockKey(asString(data['unlock_key']));
     onChange();
   };
   const remove = async (): Promise<void> => {
-    await request(getNamespacePath(name), { method: 'DELETE' });
+    await request(getNamespacePath(name), { method: 'DELETE', precondition: state });
     onDelete();
   };
   return (
     <span class="buttons">
       {isLocked ? (
         <IfAllowed path={`sys/namespaces/api-lock/unlock/${name}`}>
-          <UnlockButton name={name} onChange={onChange} />
+          <UnlockButton name={name} state={state} onChange={onChange} />
         </IfAllowed>
       ) : (
         <IfAllowed path={`sys/namespaces/api-lock/lock/${name}`}>
@@ -201,26 +213,31 @@ function Actions({ name, isLocked, onChange, onDelete }: ActionsProps): JSX.Elem
         Open
       </button>
       {unlockKey === '' ? null : (
-        <Dialog title={`${name} is locked`} onClose={() => setUnlockKey('')}>
+        <OnlyCopyDialog
+          fileName={`${name}-unlock-key.txt`}
+          text={unlockKey}
+          title={`${name} is locked`}
+          onClose={() => setUnlockKey('')}
+        >
           <p>Copy the unlock key now. Without it, unlocking requires sudo.</p>
           <MaskedValue text={unlockKey} name="the unlock key" />
-          <button type="button" onClick={() => setUnlockKey('')}>
-            Done
-          </button>
-        </Dialog>
+        </OnlyCopyDialog>
       )}
     </span>
   );
 }
 
-function UnlockButton({ name, onChange }: Pick<ActionsProps, 'name' | 'onChange'>): JSX.Element {
+function UnlockButton({ name, state, onChange }: Pick<ActionsProps, 'name' | 'state' | 'onChange'>): JSX.Element {
   const { request } = useSession();
   const [isOpen, setOpen] = useState(false);
   const unlock = async (field: (name: string) => string): Promise<void> => {
     const body = field('key').trim() === '' ? {} : { unlock_key: field('key').trim() };
-    await request(`sys/namespaces/api-lock/unlock/${encodeURIComponent(name)}`, { method: 'POST', body });
+    await request(`sys/namespaces/api-lock/unlock/${encodeURIComponent(name)}`, {
+      method: 'POST',
+      precondition: state,
+      body,
+    }).finally(onChange);
     setOpen(false);
-    onChange();
   };
   return (
     <>

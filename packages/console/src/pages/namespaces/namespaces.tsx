@@ -1,7 +1,6 @@
 import type { JSX } from 'preact';
 import { asObject, asString } from '../../api/fields.ts';
 import { formatNamespace } from '../../api/namespace-path.ts';
-import { hasStatus, type Requester } from '../../api/request.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { Breadcrumbs, LinkList } from '../../components/navigation.tsx';
@@ -58,17 +57,6 @@ function NamespaceList(): JSX.Element {
   );
 }
 
-/** Throws if a namespace exists, because the request that creates one would replace its metadata. */
-async function requireUnusedName(request: Requester, name: string): Promise<void> {
-  try {
-    await request(getNamespacePath(name));
-  } catch (error) {
-    if (hasStatus(error, 403, 404)) return;
-    throw error;
-  }
-  throw new Error(`The namespace ${name} already exists.`);
-}
-
 function NewNamespacePage(): JSX.Element {
   const { request } = useSession();
   const [form] = useQuery('form', (signal) => readMetadataForm(request, signal));
@@ -79,6 +67,7 @@ function NewNamespacePage(): JSX.Element {
       <QueryResult query={form} resource="the namespace settings">
         {(schema) => (
           <GeneratedForm
+            draftKey="new namespace"
             form={schema}
             nameField={{ label: 'Name' }}
             submitLabel="Create"
@@ -87,8 +76,7 @@ function NewNamespacePage(): JSX.Element {
             onSubmit={async ({ name, changes }) => {
               if (name.includes('/'))
                 throw new Error('A name must not contain a slash. Create a nested namespace in its parent.');
-              await requireUnusedName(request, name);
-              await request(getNamespacePath(name), { method: 'POST', body: changes });
+              await request(getNamespacePath(name), { method: 'POST', precondition: 'create', body: changes });
               navigate(buildLink('namespaces', [name]));
             }}
           />

@@ -1,10 +1,17 @@
 import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import type { JSX } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
-import { addSecretFields, buildKvPolicyPath, type KvMount } from '../../api/kv.ts';
+import { buildKvPolicyPath, type KvMount, findSecret, type SecretValue, writeSecret } from '../../api/kv.ts';
 import { useSession } from '../../api/session.ts';
 import { ActionForm, Dialog } from '../../components/forms.tsx';
-import { rowsToSecret, SecretRows, secretToRows } from '../edit-secret.tsx';
+import { rowsToSecret, SecretRows, secretToRows, renderSecretChanges, toSeen } from '../edit-secret.tsx';
+import type { Seen } from '../../api/precondition.ts';
+import { EditStatus } from '../../forms/edit-status.tsx';
+import { useEdit } from '../../forms/use-edit.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { QueryResult } from '../../components/query-result.tsx';
+import { toEditableSecret } from '@lockstep/service/editable-secret';
+import { listChangedFields } from '@lockstep/service/field-changes';
 
 interface AddSecretProps {
   readonly missing: NonNullable<ServiceCheckStep['missing_secret']>;
@@ -40,35 +47,74 @@ export interface MissingFields {
   readonly fields: readonly string[];
 }
 
-/** Asks for the values of missing fields, and adds them to the secret. */
-export function AddSecretDialog(
-  props: MissingFields & { readonly onDone: () => void; readonly onClose: () => void },
-): JSX.Element {
-  const { mount, onDone, onClose, ...missing } = props;
+type AddSecretDialogProps = MissingFields & { readonly onDone: () => void; readonly onClose: () => void };
+
+/** Asks for the values of missing fields, and adds them to the secret. It never replaces a field. */
+export function AddSecretDialog(props: AddSecretDialogProps): JSX.Element {
+  const { mount, path, onClose } = props;
   const session = useSession();
-  const [rows, setRows] = useState(() => secretToRows(Object.fromEntries(missing.fields.map((name) => [name, '']))));
-  // The dialog focuses the name of the first field, where a pasted value would be visible.
-  useLayoutEffect(() => {
-    if (missing.fields.length > 0) document.querySelector<HTMLElement>('dialog[open] textarea')?.focus();
-  }, []);
+  const [query] = useQuery(path, (signal) => findSecret(session, mount, path, { signal }));
   return (
-    <Dialog title={`Add to ${mount.path}/${missing.path}`} onClose={onClose}>
-      <p class="muted">If the secret exists, it keeps its other fields.</p>
-      <ActionForm
-        submitLabel="Save"
-        onCancel={onClose}
-        onSubmit={async () => {
-          const fields = rowsToSecret(rows);
-          const empty = Object.keys(fields).find((name) => fields[name] === '');
-          if (Object.keys(fields).length === 0) throw new Error('Enter a field and its value.');
-          if (empty !== undefined) throw new Error(`Enter a value for "${empty}", or remove the field.`);
-          await addSecretFields(session, mount, missing.path, fields);
-          onClose();
-          onDone();
-        }}
-      >
-        <SecretRows mount={mount} rows={rows} onChange={setRows} />
-      </ActionForm>
+    <Dialog title={`Add to ${mount.path}/${path}`} onClose={onClose}>
+      <QueryResult query={query} resource="the secret">
+        {(secret) => <AddFieldsForm {...props} secret={secret} />}
+      </QueryResult>
     </Dialog>
+  );
+}
+
+function AddFieldsForm(props: AddSecretDialogProps & { readonly secret: SecretValue }): JSX.Element {
+  const { mount, path, fields: missing, onDone, onClose } = props;
+  const session = useSession();
+  const edit = useEdit({
+    draftKey: `add ${missing.join()} to ${mount.path}/${path}`,
+    seen: toSeen(props.secret),
+    read: async () => toSeen(await findSecret(session, mount, path)),
+    toInput: () => secretToRows(Object.fromEntries(missing.map((name) => [name, '']))),
+    merge: (base, input, latest) => ({
+      input,
+      theirs: listChangedFields(base.fields, latest.fields),
+      conflicts: base.isLive && !latest.isLive ? ['this secret'] : [],
+    }),
+  });
+  // In the name of the first field, a pasted value would be visible.
+  useLayoutEffect(() => {
+    document.querySelector<HTMLElement>(`dialog[open] ${missing.length > 0 ? 'textarea' : 'input'}`)?.focus();
+  }, []);
+  // Unlike a patch, a write needs no `patch` capability.
+  const write = async ({ value: stored, state }: Seen<SecretValue>): Promise<void> => {
+    const added = rowsToSecret(edit.input);
+    const names = Object.keys(added);
+    if (names.length === 0) throw new Error('Enter a field and its value.');
+    const empty = names.find((name) => added[name] === '');
+    if (empty !== undefined) throw new Error(`Enter a value for "${empty}", or remove the field.`);
+    const before = toEditableSecret(stored);
+    const existing = names.find((name) => Object.hasOwn(before, name) && before[name] !== null);
+    if (existing !== undefined)
+      throw new Error(`The secret already has the field "${existing}". To change it, edit the secret.`);
+    await writeSecret(session, mount, path, {
+      value: { ...before, ...added },
+      before,
+      cas: stored.version,
+      precondition: state,
+    });
+    onClose();
+    onDone();
+  };
+  const cancel = (): void => {
+    edit.discard();
+    onClose();
+  };
+  const isDeleted = !edit.base.isLive && edit.base.version > 0;
+  return (
+    <ActionForm submitLabel="Save" onCancel={cancel} onSubmit={() => edit.save(write)}>
+      <p class={isDeleted ? 'waiting' : 'muted'}>
+        {isDeleted
+          ? 'The latest version is deleted. The new one has only these fields.'
+          : 'If the secret exists, it keeps its other fields.'}
+      </p>
+      <SecretRows mount={mount} rows={edit.input} onChange={(rows) => edit.update(() => rows)} />
+      <EditStatus edit={edit} renderChanges={renderSecretChanges} />
+    </ActionForm>
   );
 }

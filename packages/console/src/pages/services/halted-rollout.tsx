@@ -8,6 +8,9 @@ import { buildKvApiPath, buildKvPolicyPath } from '../../api/kv.ts';
 import { type Session, useSession } from '../../api/session.ts';
 import { toApiError } from '../../api/use-query.ts';
 import { ConfirmDialog } from '../../components/confirm-button.tsx';
+import { ActionButton } from '../../components/action.tsx';
+import { type SeenState, unknownState } from '../../api/precondition.ts';
+import { readState } from '../../api/request.ts';
 
 interface HaltedRolloutProps {
   readonly name: string;
@@ -18,12 +21,13 @@ interface HaltedRolloutProps {
 /** Lists the changes of a halted rollout, and offers to undo them if the token can undo them all. */
 export function HaltedRollout({ name, rollout, onChange }: HaltedRolloutProps): JSX.Element {
   const session = useSession();
-  const [isOpen, setOpen] = useState(false);
+  /** The state of each step's object when the dialog was opened. */
+  const [states, setStates] = useState<readonly SeenState[]>();
   const changes = listRolloutChanges(rollout);
   const steps = changes.flatMap((change) => planRollback(session, name, change) ?? []);
   const rollBack = async (): Promise<void> => {
     for (const [at, { description, run }] of steps.entries())
-      await run().catch((error: unknown) => {
+      await run(states?.[at] ?? unknownState).catch((error: unknown) => {
         const restored = steps.slice(0, at).map((step) => `Restored ${step.description}. `);
         throw new Error(
           `${restored.join('')}Could not restore ${description}: ${toApiError(error).message}. Cancel to see the current state.`,
@@ -38,21 +42,24 @@ export function HaltedRollout({ name, rollout, onChange }: HaltedRolloutProps): 
       ))}
       {steps.length > 0 && steps.length === changes.length ? (
         <p>
-          <button type="button" onClick={() => setOpen(true)}>
+          <ActionButton
+            isPrimary
+            onAction={async () => setStates(await Promise.all(steps.map((step) => step.readState())))}
+          >
             Roll back
-          </button>
+          </ActionButton>
         </p>
       ) : (
         <p class="muted">A rollback needs an earlier version of all that changed, and permission to update it.</p>
       )}
-      {isOpen ? (
+      {states !== undefined ? (
         <ConfirmDialog
           label="Roll back"
           question={`Roll back ${name}?`}
           isDangerous={false}
           onConfirm={rollBack}
           onClose={() => {
-            setOpen(false);
+            setStates(undefined);
             onChange();
           }}
         >
@@ -71,8 +78,9 @@ export function HaltedRollout({ name, rollout, onChange }: HaltedRolloutProps): 
 
 interface RollbackStep {
   readonly description: string;
-  /** Writes with check-and-set, so that a correction made since the page was loaded is not undone. */
-  readonly run: () => Promise<unknown>;
+  readonly readState: () => Promise<SeenState>;
+  /** Also writes with check-and-set, so that a correction made since the page was loaded is not undone. */
+  readonly run: (precondition: SeenState) => Promise<unknown>;
 }
 
 /** Returns undefined if a version is missing, or if the token may not write. */
@@ -84,13 +92,15 @@ function planRollback(
   const description = `version ${from} of ${path ?? 'the definition'}`;
   if (path === undefined) {
     const servicePath = `sys/services/${name}`;
-    const run = async (): Promise<unknown> => {
+    const run = async (precondition: SeenState): Promise<unknown> => {
       const { data } = await request('sys/history', { query: { path: servicePath } });
       const definition = asObjectArray(data['versions']).find(({ version }) => version === from)?.['data'];
       if (!isJsonObject(definition)) throw new Error('that version is no longer kept');
-      return await request(servicePath, { method: 'POST', body: { ...definition, cas: to } });
+      return await request(servicePath, { method: 'POST', precondition, body: { ...definition, cas: to } });
     };
-    return permissions.can(servicePath, 'update') ? { description, run } : undefined;
+    return permissions.can(servicePath, 'update')
+      ? { description, readState: () => readState(request, servicePath), run }
+      : undefined;
   }
   const found = mounts.find((mount) => path.startsWith(`${mount.path}/`));
   if (found === undefined || from === 0 || to === 0) return undefined;
@@ -98,5 +108,10 @@ function planRollback(
   const secret = path.slice(found.path.length + 1);
   if (!permissions.can(buildKvPolicyPath(mount, 'data', secret), 'update')) return undefined;
   const body = { version: from, options: { cas: to } };
-  return { description, run: () => request(buildKvApiPath(mount, 'rollback', secret), { method: 'POST', body }) };
+  const stateKind = permissions.can(buildKvPolicyPath(mount, 'metadata', secret), 'read') ? 'metadata' : 'data';
+  return {
+    description,
+    readState: () => readState(request, buildKvApiPath(mount, stateKind, secret)),
+    run: (precondition) => request(buildKvApiPath(mount, 'rollback', secret), { method: 'POST', precondition, body }),
+  };
 }

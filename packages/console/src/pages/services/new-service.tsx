@@ -1,13 +1,13 @@
-import type { ServiceDefinition, ServicePlace } from '@lockstep/reports/service-reports';
+import type { ServiceDefinition, ServicePlace, Service } from '@lockstep/reports/service-reports';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type CreatedService, createService } from '../../api/services.ts';
+import { createService } from '../../api/services.ts';
 import { useSession } from '../../api/session.ts';
 import { ActionForm, SelectField, TextField } from '../../components/forms.tsx';
 import { Breadcrumbs } from '../../components/navigation.tsx';
-import { ErrorMessage } from '../../components/notices.tsx';
 import { buildLink, navigate } from '../../router.ts';
 import { ServiceYaml } from './definition.tsx';
+import { useDraft } from '../../forms/use-draft.ts';
 
 /** The text of each input, by name. */
 type Draft = { readonly [name: string]: string };
@@ -22,17 +22,17 @@ const placeChoices = [
 
 /** Renders `#/services?new=yes`. `owner` is the initial owner group, or empty. */
 export function NewServicePage({ owner }: { readonly owner: string }): JSX.Element {
-  const [created, setCreated] = useState<CreatedService>();
+  const [created, setCreated] = useState<Service>();
   return (
     <>
       <Breadcrumbs links={[{ name: 'Services', href: buildLink('services') }]} current="New service" />
       <h1>New service</h1>
-      {created === undefined ? <ServiceForm owner={owner} onCreated={setCreated} /> : <Created {...created} />}
+      {created === undefined ? <ServiceForm owner={owner} onCreated={setCreated} /> : <Created service={created} />}
     </>
   );
 }
 
-function Created({ service, warnings }: CreatedService): JSX.Element {
+function Created({ service }: { readonly service: Service }): JSX.Element {
   return (
     <>
       <div class="verdict" role="status">
@@ -41,7 +41,6 @@ function Created({ service, warnings }: CreatedService): JSX.Element {
           Add its definition to your cluster files. Otherwise <code>lockstep apply --prune</code> can delete it.
         </p>
       </div>
-      <ErrorMessage text={warnings.join('; ')} />
       <ServiceYaml name={service.name} definition={service} />
       <a class="button" href={buildLink('services', [service.name])}>
         Check the service
@@ -50,15 +49,12 @@ function Created({ service, warnings }: CreatedService): JSX.Element {
   );
 }
 
-function ServiceForm(props: {
-  readonly owner: string;
-  readonly onCreated: (created: CreatedService) => void;
-}): JSX.Element {
+function ServiceForm(props: { readonly owner: string; readonly onCreated: (created: Service) => void }): JSX.Element {
   const { request, permissions } = useSession();
-  const [draft, setDraft] = useState<Draft>({ owner: props.owner, kind: 'hosts' });
-  const [rows, setRows] = useState([0]);
+  const unsaved = useDraft<{ readonly draft: Draft; readonly rows: readonly number[] }>(`new service ${props.owner}`);
+  const { draft, rows } = unsaved.value ?? { draft: { owner: props.owner, kind: 'hosts' }, rows: [0] };
   const { name = '', kind = '' } = draft;
-  const set = (key: string, value: string): void => setDraft((earlier) => ({ ...earlier, [key]: value.trim() }));
+  const set = (key: string, value: string): void => unsaved.set({ rows, draft: { ...draft, [key]: value.trim() } });
   const renderInput = (input: Input): JSX.Element => (
     <TextField
       key={input.name}
@@ -77,10 +73,14 @@ function ServiceForm(props: {
       <ActionForm
         submitLabel="Create"
         isAllowed={patterns.length > 0}
-        onCancel={() => navigate(buildLink('services'))}
+        onCancel={() => {
+          unsaved.set(undefined);
+          navigate(buildLink('services'));
+        }}
         onSubmit={async () => {
           if (problem !== undefined) throw new Error(problem);
           props.onCreated(await createService(request, name, definition));
+          unsaved.set(undefined);
         }}
       >
         <div class="side-by-side">
@@ -95,7 +95,11 @@ function ServiceForm(props: {
           />
           {listPlaceInputs(kind).map(renderInput)}
         </div>
-        <SecretRows rows={rows} renderInput={renderInput} onAdd={() => setRows([...rows, rows.length])} />
+        <SecretRows
+          rows={rows}
+          renderInput={renderInput}
+          onAdd={() => unsaved.set({ draft, rows: [...rows, rows.length] })}
+        />
       </ActionForm>
       {problem === undefined ? (
         <ServiceYaml name={name || 'NAME'} definition={definition} />

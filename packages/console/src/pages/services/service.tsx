@@ -17,6 +17,7 @@ import { ServiceYaml } from './definition.tsx';
 import { DeliveryLines } from './delivery.tsx';
 import { Credentials, Denials, Instances } from './status.tsx';
 import { HaltedRollout } from './halted-rollout.tsx';
+import { CheckTime } from '../../components/check-time.tsx';
 
 const recheckIntervalMs = 5_000;
 
@@ -38,10 +39,7 @@ function ServiceDetails(props: { readonly service: Service; readonly onRefresh: 
   const { service } = props;
   const { name } = service;
   const { request } = useSession();
-  const [check, refreshCheck] = useQuery(name, async (signal) => ({
-    ...(await checkService(request, name, signal)),
-    checkedMs: Date.now(),
-  }));
+  const [check, refreshCheck] = useQuery(name, (signal) => checkService(request, name, signal));
   const [status, refreshStatus] = useQuery(name, (signal) => readServiceStatus(request, name, signal));
   const rollout = status.kind === 'loaded' ? status.value.rollout : undefined;
   const refresh = (): void => {
@@ -63,9 +61,7 @@ function ServiceDetails(props: { readonly service: Service; readonly onRefresh: 
       <header class="title">
         <h1 class="mono">{name}</h1>
         <span class="buttons">
-          {check.kind === 'loaded' ? (
-            <small>Checked at {new Date(check.value.checkedMs).toLocaleTimeString()}</small>
-          ) : null}
+          <CheckTime query={check} />
           <button type="button" class="quiet" onClick={refresh}>
             Check again
           </button>

@@ -7,8 +7,9 @@ import { getPeoplePath } from '../../api/teams.ts';
 import { buildInvitationLink } from '../../api/use-invitation.ts';
 import { ActionForm, Dialog, SelectField, TextField } from '../../components/forms.tsx';
 import { MaskedValue } from '../../components/masked-value.tsx';
-import { Warnings } from '../../components/response-fields.tsx';
 import { formatLocalTime } from '../../components/time.tsx';
+import { OnlyCopyDialog } from '../../components/only-copy-dialog.tsx';
+import type { SeenState } from '../../api/precondition.ts';
 
 const roles = [
   { value: 'member', label: 'Member: uses the open environments' },
@@ -16,15 +17,23 @@ const roles = [
 ];
 
 /** Button that adds a person to a team, and shows her invitation if she has no login. */
-export function AddPersonButton(props: { readonly team: string; readonly onDone: () => void }): JSX.Element {
+export function AddPersonButton(props: {
+  readonly team: string;
+  readonly state: SeenState;
+  readonly onDone: () => void;
+}): JSX.Element {
   const { request } = useSession();
   const [isOpen, setOpen] = useState(false);
   const [added, setAdded] = useState<ApiResponse>();
   const submit = async (field: (name: string) => string): Promise<void> => {
     const body = { name: field('name').trim(), lead: field('role') === 'lead' };
-    setAdded(await request(getPeoplePath(props.team, 'add'), { method: 'POST', body }));
+    // After a refusal, the page shows the current people before the user tries again.
+    setAdded(
+      await request(getPeoplePath(props.team, 'add'), { method: 'POST', precondition: props.state, body }).finally(
+        props.onDone,
+      ),
+    );
     setOpen(false);
-    props.onDone();
   };
   return (
     <div>
@@ -46,29 +55,28 @@ export function AddPersonButton(props: { readonly team: string; readonly onDone:
 
 function AddedDialog(props: { readonly response: ApiResponse; readonly onClose: () => void }): JSX.Element {
   const { namespace } = useSession();
-  const { data, warnings } = props.response;
+  const { data } = props.response;
   const name = asString(data['name']);
-  const isInvited = data['state'] === 'invited';
-  const outcome = data['state'] === 'added' ? `Added ${name}` : `${name} already has this role`;
+  if (data['state'] !== 'invited')
+    return (
+      <Dialog
+        title={data['state'] === 'added' ? `Added ${name}` : `${name} already has this role`}
+        onClose={props.onClose}
+      >
+        <button type="button" onClick={props.onClose}>
+          Done
+        </button>
+      </Dialog>
+    );
+  const link = buildInvitationLink({ namespace, username: name, secret: asString(data['secret']) });
   return (
-    <Dialog title={isInvited ? `Invited ${name}` : outcome} onClose={props.onClose}>
-      <Warnings warnings={warnings} />
-      {isInvited ? (
-        <>
-          <p>
-            Send this link privately to {name}, who opens it in a browser. It is shown only now. It works once, until{' '}
-            {formatLocalTime(Date.parse(asString(data['expire_time'])))}, and{' '}
-            <strong>only while you stay logged in</strong>.
-          </p>
-          <MaskedValue
-            name="the invitation"
-            text={buildInvitationLink({ namespace, username: name, secret: asString(data['secret']) })}
-          />
-        </>
-      ) : null}
-      <button type="button" onClick={props.onClose}>
-        Done
-      </button>
-    </Dialog>
+    <OnlyCopyDialog title={`Invited ${name}`} fileName={`${name}-invitation.txt`} text={link} onClose={props.onClose}>
+      <p>
+        Send this link privately to {name}, who opens it in a browser. It is shown only now. It works once, until{' '}
+        {formatLocalTime(Date.parse(asString(data['expire_time'])))}, and <strong>only while you stay logged in</strong>
+        .
+      </p>
+      <MaskedValue name="the invitation" text={link} />
+    </OnlyCopyDialog>
   );
 }

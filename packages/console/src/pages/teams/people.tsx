@@ -1,14 +1,16 @@
-import type { TeamPerson } from '@lockstep/reports/team-people';
+import type { TeamPerson, RemovedPerson } from '@lockstep/reports/team-people';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { useSession } from '../../api/session.ts';
-import { getPeoplePath, type ListedTeam, listPeople, type Removal, removePerson } from '../../api/teams.ts';
+import { getPeoplePath, type ListedTeam, listPeople, removePerson } from '../../api/teams.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { ConfirmDialog } from '../../components/confirm-button.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { AddPersonButton } from './add-person.tsx';
 import { RemovalDialog } from './removal.tsx';
+import { NoItems } from '../../components/notices.tsx';
+import { unknownState } from '../../api/precondition.ts';
 
 const kindNotes = { person: '', group: 'external group', invitation: 'invited' } as const;
 
@@ -18,10 +20,11 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
   const mayList = permissions.can(getPeoplePath(team.name, 'list'), 'read');
   const mayChange = permissions.can(getPeoplePath(team.name, 'remove'), 'update');
   const [query, refresh] = useQuery(String(mayList), async (signal) =>
-    mayList ? (await listPeople(request, team.name, signal)).people : [],
+    mayList ? await listPeople(request, team.name, signal) : { value: [], state: unknownState },
   );
+  const state = query.kind === 'loaded' ? query.value.state : unknownState;
   const [leaving, setLeaving] = useState<TeamPerson>();
-  const [removal, setRemoval] = useState<Removal>();
+  const [removal, setRemoval] = useState<RemovedPerson>();
   const renderRemove = (person: TeamPerson): JSX.Element => (
     <button type="button" class="quiet" aria-label={`Remove ${person.name}`} onClick={() => setLeaving(person)}>
       Remove
@@ -43,21 +46,27 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
   return (
     <>
       <QueryResult query={query} resource="the people">
-        {(items) => (
-          <PagedTable
-            title="People"
-            source={{ items, total: items.length }}
-            columns={columns}
-            empty={mayList ? 'The team has no people.' : 'You may not see them.'}
-          />
-        )}
+        {({ value: items }) =>
+          !mayList ? (
+            <NoItems noun="people" reason="not-allowed" />
+          ) : (
+            <PagedTable
+              title="People"
+              source={{ items, total: items.length }}
+              columns={columns}
+              empty="The team has no people."
+            />
+          )
+        }
       </QueryResult>
-      {mayChange ? <AddPersonButton team={team.name} onDone={refresh} /> : null}
+      {mayChange && query.kind !== 'loading' ? (
+        <AddPersonButton team={team.name} state={state} onDone={refresh} />
+      ) : null}
       {leaving === undefined ? null : (
         <ConfirmDialog
           label="Remove"
           question={`Remove ${leaving.name} from ${team.name}?`}
-          onConfirm={async () => setRemoval(await removePerson(request, team.name, leaving))}
+          onConfirm={async () => setRemoval(await removePerson(request, team.name, { value: leaving, state }))}
           onClose={() => {
             setLeaving(undefined);
             refresh();

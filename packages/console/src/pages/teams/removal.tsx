@@ -1,7 +1,7 @@
-import type { TeamExposure } from '@lockstep/reports/team-people';
+import type { TeamExposure, RemovedPerson } from '@lockstep/reports/team-people';
 import type { JSX } from 'preact';
 import { useSession } from '../../api/session.ts';
-import { readExposures, type Removal } from '../../api/teams.ts';
+import { readExposures } from '../../api/teams.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { Dialog } from '../../components/forms.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
@@ -19,7 +19,7 @@ const columns: Columns<TeamExposure> = {
 
 interface RemovalProps {
   readonly team: string;
-  readonly removal: Removal;
+  readonly removal: RemovedPerson;
   readonly onClose: () => void;
 }
 
@@ -29,7 +29,6 @@ export function RemovalDialog({ team, removal, onClose }: RemovalProps): JSX.Ele
   const outcome = groups.length > 0 ? `Removed ${name} from ${team}` : `${name} is not listed in ${team}`;
   return (
     <Dialog title={id === '' ? `Withdrew the invitation of ${name}` : outcome} onClose={onClose}>
-      <Warnings warnings={removal.warnings} />
       {removal.is_login_deleted ? <p>The login is deleted.</p> : null}
       {id !== '' && invitations.length > 0 ? <p>The invitations of {invitations.join(', ')} have ended.</p> : null}
       {id === '' ? null : <Exposures team={team} id={id} />}

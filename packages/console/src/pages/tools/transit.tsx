@@ -6,13 +6,14 @@ import { listMounts } from '../../api/mounts.ts';
 import { encodePath, hasStatus, type Requester } from '../../api/request.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
-import { ActionForm, SelectField, TextAreaField, TextField } from '../../components/forms.tsx';
+import { SelectField, TextAreaField, TextField } from '../../components/forms.tsx';
 import { EmptyState } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { ResponseFields } from '../../components/response-fields.tsx';
 import { listEntries } from '../../forms/resources.ts';
 import { buildLink } from '../../router.ts';
 import { IfAllowed } from '../../components/if-allowed.tsx';
+import { QuestionForm } from '../../components/question-form.tsx';
 
 interface TransitOperation {
   readonly label: string;
@@ -72,49 +73,44 @@ export function TransitTool(): JSX.Element {
 function TransitForm({ keys }: { readonly keys: readonly string[] | undefined }): JSX.Element {
   const { request } = useSession();
   const [operation, setOperation] = useState(encrypt);
-  const [result, setResult] = useState<JsonObject>();
-  const submit = async (field: (name: string) => string): Promise<void> => {
-    setResult(undefined);
+  const submit = async (field: (name: string) => string): Promise<JSX.Element> => {
     const path = field('key')
       .trim()
       .replace(/[^/]*$/, (name) => `${operation.path}/${name}`);
-    setResult((await request(encodePath(path), { method: 'POST', body: buildBody(operation, field) })).data);
+    const { data } = await request(encodePath(path), {
+      method: 'POST',
+      precondition: { exempt: 'query' },
+      body: buildBody(operation, field),
+    });
+    return <TransitResult data={data} />;
   };
   return (
-    <>
-      <div class="generated">
-        <ActionForm submitLabel={operation.label} onSubmit={submit}>
-          <div class="side-by-side">
-            {keys === undefined ? (
-              <TextField name="key" label="Key" hint="MOUNT/NAME" isMono required />
-            ) : (
-              <SelectField name="key" label="Key" choices={keys.map((key) => ({ value: key, label: key }))} />
-            )}
-            <SelectField
-              name="operation"
-              label="Operation"
-              choices={operations.map(({ path, label }) => ({ value: path, label }))}
-              onChange={(value) => {
-                setResult(undefined);
-                setOperation(operations.find(({ path }) => path === value) ?? encrypt);
-              }}
-            />
-          </div>
-          <TextAreaField key={operation.input} name="text" label={inputLabels[operation.input]} />
-          {operation.input === 'ciphertext' ? null : (
-            <label class="option">
-              <input type="checkbox" name="base64" />
-              Already encoded in base64
-            </label>
-          )}
-          {operation.path === 'verify' ? <TextField name="signature" label="Signature" isMono required /> : null}
-          {operation.path === 'hmac' ? null : (
-            <TextField name="context" label="Context" hint="As text; only for derived keys" isMono />
-          )}
-        </ActionForm>
+    <QuestionForm class="generated" submitLabel={operation.label} onAsk={submit}>
+      <div class="side-by-side">
+        {keys === undefined ? (
+          <TextField name="key" label="Key" hint="MOUNT/NAME" isMono required />
+        ) : (
+          <SelectField name="key" label="Key" choices={keys.map((key) => ({ value: key, label: key }))} />
+        )}
+        <SelectField
+          name="operation"
+          label="Operation"
+          choices={operations.map(({ path, label }) => ({ value: path, label }))}
+          onChange={(value) => setOperation(operations.find(({ path }) => path === value) ?? encrypt)}
+        />
       </div>
-      {result === undefined ? null : <TransitResult data={result} />}
-    </>
+      <TextAreaField key={operation.input} name="text" label={inputLabels[operation.input]} />
+      {operation.input === 'ciphertext' ? null : (
+        <label class="option">
+          <input type="checkbox" name="base64" />
+          Already encoded in base64
+        </label>
+      )}
+      {operation.path === 'verify' ? <TextField name="signature" label="Signature" isMono required /> : null}
+      {operation.path === 'hmac' ? null : (
+        <TextField name="context" label="Context" hint="As text; only for derived keys" isMono />
+      )}
+    </QuestionForm>
   );
 }
 

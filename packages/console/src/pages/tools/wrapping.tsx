@@ -15,7 +15,16 @@ export function WrapTool(): JSX.Element {
   const wrap = async (field: (name: string) => string): Promise<void> => {
     setWrapInfo(undefined);
     const body = toWrappedData(field('data'));
-    setWrapInfo((await request('sys/wrapping/wrap', { method: 'POST', body, wrapTtl: field('ttl').trim() })).wrapInfo);
+    setWrapInfo(
+      (
+        await request('sys/wrapping/wrap', {
+          method: 'POST',
+          precondition: { exempt: 'issuance' },
+          body,
+          wrapTtl: field('ttl').trim(),
+        })
+      ).wrapInfo,
+    );
   };
   return (
     <>
@@ -54,7 +63,11 @@ export function UnwrapTool(): JSX.Element {
   const submit = async (field: (name: string) => string): Promise<void> => {
     const body = { token: field('token').trim() };
     // The previous result stays if this fails, because an unwrapped secret cannot be read again.
-    const { data, auth, wrapInfo } = await request(`sys/wrapping/${operation}`, { method: 'POST', body });
+    const { data, auth, wrapInfo } = await request(`sys/wrapping/${operation}`, {
+      method: 'POST',
+      precondition: { exempt: 'unique-id' },
+      body,
+    });
     setResult({ operation, data: { ...data, ...auth, ...wrapInfo } });
   };
   return (

@@ -4,16 +4,18 @@ import { useState } from 'preact/hooks';
 import type { JsonObject } from '../api/fields.ts';
 import { formatValue } from '../api/kv.ts';
 
-interface SecretDiffProps {
+interface FieldDiffProps {
   readonly title: string;
   readonly headings: readonly [before: string, after: string];
   readonly before: JsonObject;
   readonly after: JsonObject;
+  /** True for values that are not secret. */
+  readonly isPublic?: boolean;
 }
 
-/** Shows the fields in which two values of a secret differ. Values are masked until the user reveals them. */
-export function SecretDiff({ title, headings, before, after }: SecretDiffProps): JSX.Element {
-  const [isShown, setShown] = useState(false);
+/** Shows the fields in which two objects differ. Secret values are masked until the user reveals them. */
+export function FieldDiff({ title, headings, before, after, isPublic = false }: FieldDiffProps): JSX.Element {
+  const [isShown, setShown] = useState(isPublic);
   const keys = listChangedFields(before, after);
   if (keys.length === 0) return <p class="muted">{title}: none</p>;
   const renderValue = (fields: JsonObject, key: string): JSX.Element | string => {

@@ -1,0 +1,52 @@
+/** The server's tokens for the reads that a page shows. A read that was denied contributes none. */
+export interface SeenState {
+  readonly tokens: readonly string[];
+}
+
+/** A value with the state of the reads that produced it. */
+export interface Seen<T> {
+  readonly value: T;
+  readonly state: SeenState;
+}
+
+/** The reasons for which a request depends on no state that a page shows. `test/console/exempt-paths.ts` lists the paths. */
+type Exemption =
+  /** It stores nothing, like a lookup or an encryption. */
+  | 'query'
+  /** It starts, extends or ends the user's login, or changes her own credentials. */
+  | 'login'
+  /** It adds a credential, key or request under a new ID, and replaces nothing. */
+  | 'issuance'
+  /** It names its object by an ID that is never reused, and the server checks that the action still applies. */
+  | 'unique-id'
+  /** It must take effect whatever has changed, like a containment or an unseal. */
+  | 'operation'
+  /** It continues an action whose first request had the precondition. */
+  | 'continuation';
+
+/** What must hold for the server to apply a request: the state that the user saw, or that the object is new. */
+export type Precondition = SeenState | 'create' | { readonly exempt: Exemption };
+
+export const unknownState: SeenState = { tokens: [] };
+
+export function joinStates(...states: readonly SeenState[]): SeenState {
+  return { tokens: states.flatMap(({ tokens }) => tokens) };
+}
+
+export function parseState(headers: Headers | undefined): SeenState {
+  const token = headers?.get('X-Lockstep-State') ?? '';
+  return token === '' ? unknownState : { tokens: [token] };
+}
+
+/** Returns the headers that state a precondition. A read has none, and asks for its state instead. */
+export function buildStateHeaders(precondition: Precondition | undefined): { readonly [name: string]: string } {
+  if (precondition === undefined) return { 'X-Lockstep-Want-State': 'true' };
+  if (precondition === 'create') return { 'If-None-Match': '*' };
+  if ('exempt' in precondition || precondition.tokens.length === 0) return {};
+  return { 'X-Lockstep-If-State': precondition.tokens.join(', ') };
+}
+
+export function isChange(precondition: Precondition | undefined): boolean {
+  if (precondition === undefined) return false;
+  return precondition === 'create' || !('exempt' in precondition) || precondition.exempt !== 'query';
+}

@@ -1,0 +1,41 @@
+import { listChangedFields, mergeEdit } from '@lockstep/service/field-changes';
+import { asObject, asStringArray, type JsonObject } from '../api/fields.ts';
+import { collectChanges, type Draft, getInitialInput, type Input, pickReadableValues, toInput } from './draft.ts';
+import { type Field, formatLabel, type FormSchema } from './schema.ts';
+import type { Merged } from './use-edit.ts';
+
+/** Applies the input of a generated form to newer stored values. Maps and lists are merged entry by entry. */
+export function mergeDraft(form: FormSchema, base: JsonObject, draft: Draft, latest: JsonObject): Merged<Draft> {
+  const theirs = listChangedFields(pickReadableValues(form, base), pickReadableValues(form, latest));
+  const changes = collectChanges(form, base, draft);
+  const input: { [name: string]: Input } = {};
+  const conflicts: string[] = [];
+  for (const field of form.fields) {
+    const { name } = field;
+    const entered = draft[name];
+    if (entered === undefined || !(name in changes)) continue;
+    input[name] = entered;
+    if (!theirs.includes(name) || JSON.stringify(entered) === JSON.stringify(getInitialInput(field, latest))) continue;
+    const merged = mergeValue(field, base[name], changes[name], latest[name]);
+    if (merged.value !== undefined) input[name] = toInput(field, merged.value);
+    if (merged.isConflict) conflicts.push(name);
+  }
+  return { input, theirs: theirs.map(formatLabel), conflicts: conflicts.map(formatLabel) };
+}
+
+function mergeValue(
+  { type, isMultiline }: Field,
+  base: unknown,
+  ours: unknown,
+  theirs: unknown,
+): { readonly value?: unknown; readonly isConflict: boolean } {
+  if (type === 'map') {
+    const { fields, conflicts } = mergeEdit(asObject(base), asObject(ours), asObject(theirs));
+    return { value: fields, isConflict: conflicts.length > 0 };
+  }
+  // The order of multi-line elements, such as SQL statements, matters.
+  if (type !== 'list' || isMultiline || !Array.isArray(theirs)) return { isConflict: true };
+  const [before, after] = [new Set(asStringArray(base)), new Set(asStringArray(ours))];
+  const kept = asStringArray(theirs).filter((item) => after.has(item) || !before.has(item));
+  return { value: [...new Set([...kept, ...[...after].filter((item) => !before.has(item))])], isConflict: false };
+}

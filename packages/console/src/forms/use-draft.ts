@@ -1,0 +1,77 @@
+// Keeps unsaved input across navigation and a new login. It can hold secrets, so it stays in the page's memory.
+import { type Context, createContext } from 'preact';
+import { useContext, useMemo, useState } from 'preact/hooks';
+import { asString } from '../api/fields.ts';
+import type { Login } from '../api/login.ts';
+import { useSession } from '../api/session.ts';
+import { useUnloadPrompt } from '../components/use-unload-prompt.ts';
+
+interface StoredDraft {
+  readonly value: unknown;
+  readonly namespace: string;
+  /** The page on which it was entered. */
+  readonly link: string;
+}
+
+export interface DraftStore {
+  readonly drafts: Map<string, StoredDraft>;
+  /** Drops the user's drafts in all tabs. */
+  readonly dropAll: () => void;
+}
+
+export const DraftContext: Context<DraftStore> = createContext<DraftStore>({
+  drafts: new Map(),
+  dropAll: () => undefined,
+});
+
+interface DraftControls<T> {
+  /** Undefined while there is no unsaved input. */
+  readonly value: T | undefined;
+  /** Returns the current value, which may be newer than that of this render. */
+  readonly get: () => T | undefined;
+  /** Undefined discards the draft, as after a save. */
+  readonly set: (value: T | undefined) => void;
+}
+
+/** Holds a form's unsaved input. `key` names the form and its object, and is unique within a namespace. */
+export function useDraft<T>(key: string): DraftControls<T> {
+  const { drafts } = useContext(DraftContext);
+  const { namespace } = useSession();
+  const [, setRevision] = useState(0);
+  const id = JSON.stringify([namespace, key]);
+  // Only the form with this key writes the entry.
+  const get = (): T | undefined => drafts.get(id)?.value as T | undefined;
+  const set = (value: T | undefined): void => {
+    if (value === undefined) drafts.delete(id);
+    else drafts.set(id, { value, namespace, link: drafts.get(id)?.link ?? location.hash });
+    setRevision((revision) => revision + 1);
+  };
+  return { value: get(), get, set };
+}
+
+/** Holds the drafts of the last user who logged in. Another user's login replaces them with none. */
+export function useDraftStore(login: Login | undefined): DraftStore {
+  const [last] = useState<{ owner?: unknown }>({});
+  const [otherTabs] = useState(() => new BroadcastChannel('lockstep-drafts'));
+  if (login !== undefined) last.owner = identifyOwner(login);
+  const { owner } = last;
+  const store = useMemo(() => {
+    const drafts = new Map<string, StoredDraft>();
+    const dropAll = (): void => {
+      drafts.clear();
+      if (typeof owner === 'string') otherTabs.postMessage(owner);
+    };
+    return { drafts, dropAll };
+  }, [owner]);
+  otherTabs.onmessage = ({ data }) => data === owner && store.drafts.clear();
+  useUnloadPrompt(() => store.drafts.size > 0);
+  return store;
+}
+
+/** Returns a value that is equal for two logins only if they are known to be one person's. */
+function identifyOwner({ self, credentials }: Login): unknown {
+  const id = asString(self['entity_id']) || asString(self['accessor']);
+  if (id === '') return credentials.token === undefined ? self : credentials;
+  // A token that someone creates for a colleague inherits the creator's entity, but not the display name.
+  return `${id} ${asString(self['display_name'])}`;
+}

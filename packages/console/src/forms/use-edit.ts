@@ -1,0 +1,97 @@
+import { useState } from 'preact/hooks';
+import type { Seen } from '../api/precondition.ts';
+import { isStale } from '../api/request.ts';
+import { useDraft } from './use-draft.ts';
+
+/** A stored object as the page showed it, and the means to read it again. */
+export interface EditSource<Stored> {
+  readonly seen: Seen<Stored>;
+  readonly read: () => Promise<Seen<Stored>>;
+}
+
+export interface Merged<Input> {
+  readonly input: Input;
+  /** Names of the parts that the other person changed. */
+  readonly theirs: readonly string[];
+  /** Those of them that saving `input` would undo. */
+  readonly conflicts: readonly string[];
+}
+
+interface EditOptions<Stored, Input> extends EditSource<Stored> {
+  /** See `useDraft`. */
+  readonly draftKey: string;
+  readonly toInput: (stored: Stored) => Input;
+  /** Applies the changes from `base` to `input` to `latest`. */
+  readonly merge: (base: Stored, input: Input, latest: Stored) => Merged<Input>;
+  /** True if the form is still shown after a save, and so needs the new state. */
+  readonly staysOpen?: boolean;
+}
+
+export interface Edit<Stored, Input> {
+  /** The stored object on which the input is based. */
+  readonly base: Stored;
+  readonly input: Input;
+  readonly isDirty: boolean;
+  /** Present after a save was refused because someone else had changed `before` into `base`. */
+  readonly conflict: { readonly before: Stored; readonly conflicts: readonly string[] } | undefined;
+  readonly update: (change: (input: Input) => Input) => void;
+  readonly discard: () => void;
+  /** Calls `write`, which must send the state as its precondition. After a conflict, merges the input and throws. */
+  readonly save: (write: (base: Seen<Stored>) => Promise<unknown>) => Promise<void>;
+}
+
+interface Pending<Stored, Input> extends Pick<Edit<Stored, Input>, 'input' | 'conflict'> {
+  readonly base: Seen<Stored>;
+}
+
+/**
+ * Edits a stored object. The input is kept together with the state on which it is based, and that state changes only
+ * when the user is shown the new one. A later value of `seen` is therefore ignored.
+ */
+export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edit<Stored, Input> {
+  const { read, toInput, merge } = options;
+  const [opened, setOpened] = useState(options.seen);
+  const draft = useDraft<Pending<Stored, Input>>(options.draftKey);
+  const getPending = (): Pending<Stored, Input> =>
+    draft.get() ?? { base: opened, input: toInput(opened.value), conflict: undefined };
+  const rebase = async (): Promise<never> => {
+    const latest = await read();
+    const { base, input: entered, conflict } = getPending();
+    const { input, theirs, conflicts } = merge(base.value, entered, latest.value);
+    draft.set({ base: latest, input, conflict: { before: conflict?.before ?? base.value, conflicts } });
+    setOpened(latest);
+    const outcome =
+      conflicts.length === 0
+        ? 'The form now has their changes and yours'
+        : `Saving again replaces their change to ${conflicts.join(', ')}`;
+    throw new Error(
+      `Not saved: someone else has changed ${theirs.join(', ') || 'this'}. ${outcome}. Review the changes before you save.`,
+    );
+  };
+  const save: Edit<Stored, Input>['save'] = async (write) => {
+    const sent = draft.get();
+    try {
+      await write(getPending().base);
+    } catch (error) {
+      if (isStale(error)) await rebase();
+      throw error;
+    }
+    if (options.staysOpen !== true) return draft.set(undefined);
+    const latest = await read().catch((cause: unknown) => {
+      throw new Error('The changes are saved, but they could not be read back. Reload the page.', { cause });
+    });
+    setOpened(latest);
+    // Input that was entered during the request stays unsaved, with the state on which it is based.
+    if (draft.get() === sent) draft.set(undefined);
+  };
+  const { base, input, conflict } = getPending();
+  return {
+    base: base.value,
+    input,
+    isDirty: draft.value !== undefined,
+    conflict,
+    update: (change) => draft.set({ ...getPending(), input: change(getPending().input) }),
+    discard: () => draft.set(undefined),
+    save,
+  };
+}
