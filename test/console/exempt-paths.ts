@@ -9,6 +9,8 @@ const exemptPaths = {
   issuance: /\/(issue|try)\/|^sys\/(access-requests|wrapping\/wrap)$/,
   'unique-id': /^sys\/(leases\/(renew|revoke)$|access-requests\/|wrapping\/)|^[^/]+\/revoke$/,
   operation: /^sys\/(containment\/|unseal$|cluster\/transfer$)|\/rotate-role\//,
+  // The plugin of plugins.test.ts.
+  uncheckable: /^auth\/staff\/users\//,
   continuation: /\/(root\/sign-intermediate|intermediate\/set-signed)$/,
 };
 

@@ -131,12 +131,12 @@ describe('editing', () => {
     await createResource(request, role, {});
     const { value, state } = (await readSeenResource(request, role))!;
     const changes = collectChanges(role.type.editForm, value, { max_ttl: '2h' });
-    await node.data('POST', 'pki/roles/shared', { allow_localhost: false });
+    await node.data('POST', 'pki/roles/shared', { allow_subdomains: true });
     await expect(editResource(request, role, { value, precondition: state }, changes)).rejects.toMatchObject({
       subcode: 'stale',
     });
     await editLatest(request, role, changes);
-    expect(await read(role)).toMatchObject({ allow_localhost: false, max_ttl: 7200 });
+    expect(await read(role)).toMatchObject({ allow_subdomains: true, max_ttl: 7200 });
   });
 
   it('does not erase a write-only secret unless the user removes it', async () => {

@@ -53,6 +53,23 @@ test("mounts a plugin, and creates a user with the form from the plugin's descri
   await page.getByRole('link', { name: 'ann' }).waitFor();
 });
 
+test("neither replaces a plugin's user with a new one, nor saves over another person's change", async () => {
+  const before = await node.data('GET', 'auth/staff/users/ann');
+  await page.getByRole('link', { name: 'New user' }).click();
+  await page.getByLabel('Name', { exact: true }).fill('ann');
+  await page.getByLabel('Password', { exact: true }).fill('other');
+  await click('Create');
+  await page.getByRole('alert').getByText('already exists').waitFor();
+  expect(await node.data('GET', 'auth/staff/users/ann')).toEqual(before);
+  await click('Cancel');
+  await page.getByRole('link', { name: 'ann' }).click();
+  await page.getByLabel('Password', { exact: true }).fill('other');
+  await node.data('POST', 'auth/staff/users/ann', { token_ttl: '2h' });
+  await click('Save');
+  await page.getByRole('alert').getByText('someone else has changed').waitFor();
+  await click('Cancel');
+});
+
 test("selects another version in the mount's settings", async () => {
   await page.getByRole('link', { name: 'Mount settings' }).click();
   await page.getByText(/^More settings/).click();

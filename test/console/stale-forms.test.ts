@@ -1,5 +1,7 @@
 // Tests that every generated form, and its "Delete" button, refuses to act after another user's change.
+import { rootCertificates } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
+import type { JsonObject } from '@lockstep/console/api/fields';
 import type { Requester } from '@lockstep/console/api/request';
 import { collectChanges, getInitialInput, needsSecretAgain } from '@lockstep/console/forms/draft';
 import { getResourcePath, readResource, type ResourceRef } from '@lockstep/console/forms/resources';
@@ -21,6 +23,13 @@ function buildHash({ type: { mount, path }, name }: ResourceRef): string {
   return `#/${[...start, path, ...(name === '' ? [] : [name])].map(encodeURIComponent).join('/')}`;
 }
 
+/** Changes for the resources that reject an arbitrary value in every field. */
+const validChanges: { readonly [path: string]: JsonObject } = {
+  'pki/config/cluster': { path: 'https://127.0.0.1:2/v1/pki' },
+  'spiffe/federation/sample': { bundle: rootCertificates[1] },
+  'identity/oidc/config': { issuer: 'https://127.0.0.1:2' },
+};
+
 /** Changes the first field for which the server accepts another value. Returns false if there is none. */
 async function changeAnyField(request: Requester, resource: ResourceRef): Promise<boolean> {
   const { editForm } = resource.type;
@@ -30,7 +39,7 @@ async function changeAnyField(request: Requester, resource: ResourceRef): Promis
     const changes = collectChanges(editForm, before, {
       [field.name]: pickOtherInput(field, getInitialInput(field, before)),
     });
-    await editLatest(request, resource, { ...extra, ...changes }).catch(() => undefined);
+    await editLatest(request, resource, validChanges[getResourcePath(resource)] ?? { ...extra, ...changes }).catch(() => undefined);
     if (!isDeepStrictEqual(await readResource(request, resource), before)) return true;
   }
   return false;

@@ -21,6 +21,8 @@ type Exemption =
   | 'unique-id'
   /** It must take effect whatever has changed, like a containment or an unseal. */
   | 'operation'
+  /** The server cannot check a precondition on this path, so the caller has checked it with a read. */
+  | 'uncheckable'
   /** It continues an action whose first request had the precondition. */
   | 'continuation';
 

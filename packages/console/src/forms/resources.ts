@@ -1,9 +1,10 @@
 // Reads and writes the resources that schema.ts discovers.
 import { asObject, asObjectArray, asString, asStringArray, type JsonObject } from '../api/fields.ts';
-import { type ApiResponse, encodePath, hasStatus, type Requester } from '../api/request.ts';
+import { type ApiResponse, encodePath, hasStatus, type Requester, ApiError } from '../api/request.ts';
 import { buildEditBody } from './draft.ts';
 import type { ResourceType } from './schema.ts';
 import type { Precondition, Seen } from '../api/precondition.ts';
+import { toApiError } from '../api/use-query.ts';
 
 /** One resource. `name` is empty for a configuration, and for a new resource whose name the server generates. */
 export interface ResourceRef {
@@ -54,7 +55,17 @@ export async function createResource(
   const path = type.createPath === undefined ? getResourcePath(resource) : `${type.mount}/${type.createPath}`;
   if (type.isCollection && type.createPath === undefined && name === '')
     throw new Error(`Enter a name for the ${type.noun}.`);
-  return await request(encodePath(path), { method: 'POST', precondition: 'create', body });
+  try {
+    return await request(encodePath(path), { method: 'POST', precondition: 'create', body });
+  } catch (error) {
+    if (!hasStatus(error, 400) || type.createPath !== undefined) throw error;
+    // The server refuses any precondition on a path whose read has no state, such as a plugin's.
+    const found = await request(encodePath(path)).catch(toApiError);
+    const isFailure = found instanceof ApiError;
+    if (found.state.tokens.length > 0 || (isFailure && found.status !== 404)) throw error;
+    if (!isFailure) throw new Error(`This ${type.noun} already exists. Open it to edit it.`, { cause: error });
+    return await request(encodePath(path), { method: 'POST', precondition: { exempt: 'uncheckable' }, body });
+  }
 }
 
 /** Applies changes to the values that the user saw. The server refuses the request if those have changed. */

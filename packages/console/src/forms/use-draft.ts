@@ -15,12 +15,15 @@ interface StoredDraft {
 
 export interface DraftStore {
   readonly drafts: Map<string, StoredDraft>;
+  /** Renders the components that list the drafts. Call it after adding or removing one. */
+  readonly notify: () => void;
   /** Drops the user's drafts in all tabs. */
   readonly dropAll: () => void;
 }
 
 export const DraftContext: Context<DraftStore> = createContext<DraftStore>({
   drafts: new Map(),
+  notify: () => undefined,
   dropAll: () => undefined,
 });
 
@@ -35,7 +38,7 @@ interface DraftControls<T> {
 
 /** Holds a form's unsaved input. `key` names the form and its object, and is unique within a namespace. */
 export function useDraft<T>(key: string): DraftControls<T> {
-  const { drafts } = useContext(DraftContext);
+  const { drafts, notify } = useContext(DraftContext);
   const { namespace } = useSession();
   const [, setRevision] = useState(0);
   const id = JSON.stringify([namespace, key]);
@@ -45,6 +48,7 @@ export function useDraft<T>(key: string): DraftControls<T> {
     if (value === undefined) drafts.delete(id);
     else drafts.set(id, { value, namespace, link: drafts.get(id)?.link ?? location.hash });
     setRevision((revision) => revision + 1);
+    notify();
   };
   return { value: get(), get, set };
 }
@@ -55,13 +59,14 @@ export function useDraftStore(login: Login | undefined): DraftStore {
   const [otherTabs] = useState(() => new BroadcastChannel('lockstep-drafts'));
   if (login !== undefined) last.owner = identifyOwner(login);
   const { owner } = last;
+  const [, setCount] = useState(0);
   const store = useMemo(() => {
     const drafts = new Map<string, StoredDraft>();
     const dropAll = (): void => {
       drafts.clear();
       if (typeof owner === 'string') otherTabs.postMessage(owner);
     };
-    return { drafts, dropAll };
+    return { drafts, dropAll, notify: () => setCount(drafts.size) };
   }, [owner]);
   otherTabs.onmessage = ({ data }) => data === owner && store.drafts.clear();
   useUnloadPrompt(() => store.drafts.size > 0);

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { Seen } from '../api/precondition.ts';
-import { isStale } from '../api/request.ts';
+import { isStale, hasStatus } from '../api/request.ts';
 import { useDraft } from './use-draft.ts';
 
 /** A stored object as the page showed it, and the means to read it again. */
@@ -54,8 +54,7 @@ export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edi
   const draft = useDraft<Pending<Stored, Input>>(options.draftKey);
   const getPending = (): Pending<Stored, Input> =>
     draft.get() ?? { base: opened, input: toInput(opened.value), conflict: undefined };
-  const rebase = async (): Promise<never> => {
-    const latest = await read();
+  const rebase = (latest: Seen<Stored>): never => {
     const { base, input: entered, conflict } = getPending();
     const { input, theirs, conflicts } = merge(base.value, entered, latest.value);
     draft.set({ base: latest, input, conflict: { before: conflict?.before ?? base.value, conflicts } });
@@ -68,12 +67,20 @@ export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edi
       `Not saved: someone else has changed ${theirs.join(', ') || 'this'}. ${outcome}. Review the changes before you save.`,
     );
   };
+  /** Stands in for the server's check where a read has no state, as for a plugin. It can miss a concurrent write. */
+  const compareWithLatest = async (): Promise<void> => {
+    const latest = await read().catch((error: unknown) => (hasStatus(error, 403, 404) ? undefined : Promise.reject(error)));
+    const { base, input } = getPending();
+    if (latest !== undefined && merge(base.value, input, latest.value).theirs.length > 0) rebase(latest);
+  };
   const save: Edit<Stored, Input>['save'] = async (write) => {
     const sent = draft.get();
+    const { base } = getPending();
+    if (base.state.tokens.length === 0) await compareWithLatest();
     try {
-      await write(getPending().base);
+      await write(base);
     } catch (error) {
-      if (isStale(error)) await rebase();
+      if (isStale(error)) rebase(await read());
       throw error;
     }
     if (options.staysOpen !== true) return draft.set(undefined);

@@ -99,8 +99,8 @@ export function PolicyEditor({ name, seen, proposal }: PolicyEditorProps): JSX.E
   const edit = useEdit({
     draftKey: proposal === undefined ? storedPath : `tighten ${storedPath}`,
     seen,
-    read: () =>
-      readSeen(request, encodePath(storedPath)).catch((error: unknown) => {
+    read: async () =>
+      name === '' ? seen : await readSeen(request, encodePath(storedPath)).catch((error: unknown) => {
         throw hasStatus(error, 404) ? new Error(`Not saved: someone else has deleted ${name}.`) : error;
       }),
     toInput: (stored) => ({ name, text: proposal ?? getRules(stored) }),
