@@ -209,10 +209,9 @@ describe('generated forms', () => {
     await field(page, 'Add to Token policies').press('Enter');
     await press(page, 'Create');
     await page
-      .getByRole('dialog')
+      .getByRole('region', { name: 'Warnings' })
       .getByText(/unknown policy.*ops/)
       .waitFor();
-    await closeOnlyCopy(page);
     await follow(page, 'ada');
     await fill(page, { 'Token TTL': '90m' });
     const saving = page.waitForRequest((request) => request.method() === 'POST' && request.url().endsWith('/ada'));

@@ -99,6 +99,7 @@ browserTest("does not send a saved input again over someone else's change", asyn
   const path = await openQuotas(page, 'repeated');
   // The stored value stays 3, so the reload brings no change.
   await save(page, 'Max mounts', '03');
+  await expect.poll(() => page.getByLabel('Max mounts').inputValue()).toBe('3');
   await call('POST', path, { max_mounts: 9 });
   await page.getByLabel('Max leases').fill('7');
   await press(page, 'Save');

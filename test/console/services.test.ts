@@ -333,6 +333,8 @@ describe("a developer with only her team's policy", () => {
     await page.getByLabel('Value of key').fill('mine');
     await write('secret/data/shop/race', { data: { key: 'theirs' } });
     await press(page, 'Save');
+    await page.getByRole('alert').getByText('someone else has changed key').waitFor();
+    await press(page, 'Save');
     await page.getByRole('alert').getByText('already has the field "key"').waitFor();
     expect(await readSecret('shop/race')).toEqual({ key: 'theirs' });
   });
@@ -356,10 +358,11 @@ browserTest('rolls back a halted rollout, but not over a later write', async (pa
   await logInAsOwner(page);
   await follow(page, 'shop-halted');
   await press(page, 'Roll back');
-  await put({ key: 'typo', other: 'later' });
   const dialog = page.getByRole('dialog');
+  await dialog.waitFor();
+  await put({ key: 'typo', other: 'later' });
   await press(dialog, 'Roll back');
-  await dialog.getByText('check-and-set').waitFor();
+  await dialog.getByText('someone has changed this').waitFor();
   expect(await readSecret('shop/halted')).toEqual({ key: 'typo', other: 'later' });
 
   // Each definition requires a field that only its own version of the secret has.

@@ -6,6 +6,7 @@ import { prepareNamespace } from '../integration/workloads/services/team.fixture
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import {
+  closeOnlyCopy,
   type ConsolePage,
   findChromium,
   logIn,
@@ -111,7 +112,7 @@ test('a lead invites a person, and sees what to replace after a removal', async 
   await press(page, 'Add');
   await press(page, 'Show the invitation');
   const link = await page.locator('dialog code').innerText();
-  await press(page, 'Done');
+  await closeOnlyCopy(page);
   const sam = (await openPage()).page;
   await sam.goto(link);
   await sam.locator('input[autocomplete=new-password]').first().waitFor();
@@ -121,7 +122,7 @@ test('a lead invites a person, and sees what to replace after a removal', async 
 
   await press(page, 'Remove sam');
   await press(page, 'Remove');
-  await page.getByText('The entry of sam has changed').waitFor();
+  await page.getByText('someone has changed this').waitFor();
   await press(page, 'Cancel');
   await press(page, 'Remove mia');
   await press(page, 'Remove');

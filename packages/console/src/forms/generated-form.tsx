@@ -61,6 +61,11 @@ interface GeneratedFormProps {
   readonly children?: ComponentChildren;
 }
 
+interface FormInput {
+  readonly name: string;
+  readonly draft: Draft;
+}
+
 const nothingStored: Seen<JsonObject> = { value: {}, state: unknownState };
 
 /** Form for the fields of one route, with the common fields first and a preview of the equivalent cluster file. */
@@ -70,8 +75,8 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
   const edit = useEdit({
     ...(source ?? { seen: nothingStored, read: async () => nothingStored }),
     draftKey: props.draftKey,
-    staysOpen: savedMessage !== undefined,
-    toInput: () => ({ name: nameField?.value ?? '', draft: presets }),
+    keepNewer: savedMessage === undefined ? undefined : keepNewer,
+    toInput: (): FormInput => ({ name: nameField?.value ?? '', draft: presets }),
     merge: (base, input, latest) => {
       const merged = mergeDraft(form, base, input.draft, latest);
       return { ...merged, input: { ...input, draft: merged.input } };
@@ -88,8 +93,10 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
   });
   const submit = async (): Promise<void> => {
     setSaved(false);
-    await edit.save(({ state }) => props.onSubmit(getValues(state)));
-    setSaved(true);
+    await edit.save(async ({ state }) => {
+      await props.onSubmit(getValues(state));
+      setSaved(true);
+    });
   };
   const cancel = (): void => {
     edit.discard();
@@ -160,13 +167,17 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
           )}
         />
       </ActionForm>
-      {isSaved && !edit.isDirty && savedMessage !== undefined ? (
+      {isSaved && savedMessage !== undefined ? (
         <p class="verdict" role="status">
           {savedMessage}
         </p>
       ) : null}
     </div>
   );
+}
+
+function keepNewer(sent: FormInput, { name, draft }: FormInput): FormInput {
+  return { name, draft: Object.fromEntries(Object.entries(draft).filter(([key, input]) => input !== sent.draft[key])) };
 }
 
 /** Collapsed section whose content is rendered only while it is open. */

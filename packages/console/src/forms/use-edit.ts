@@ -23,8 +23,8 @@ interface EditOptions<Stored, Input> extends EditSource<Stored> {
   readonly toInput: (stored: Stored) => Input;
   /** Applies the changes from `base` to `input` to `latest`. */
   readonly merge: (base: Stored, input: Input, latest: Stored) => Merged<Input>;
-  /** True if the form is still shown after a save, and so needs the new state. */
-  readonly staysOpen?: boolean;
+  /** For a form that is still shown after a save: returns the input that was entered after `sent`. */
+  readonly keepNewer?: ((sent: Input, input: Input) => Input) | undefined;
 }
 
 export interface Edit<Stored, Input> {
@@ -49,7 +49,7 @@ interface Pending<Stored, Input> extends Pick<Edit<Stored, Input>, 'input' | 'co
  * when the user is shown the new one. A later value of `seen` is therefore ignored.
  */
 export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edit<Stored, Input> {
-  const { read, toInput, merge } = options;
+  const { read, toInput, merge, keepNewer } = options;
   const [opened, setOpened] = useState(options.seen);
   const draft = useDraft<Pending<Stored, Input>>(options.draftKey);
   const getPending = (): Pending<Stored, Input> =>
@@ -75,7 +75,7 @@ export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edi
   };
   const save: Edit<Stored, Input>['save'] = async (write) => {
     const sent = draft.get();
-    const { base } = getPending();
+    const { base, input } = getPending();
     if (base.state.tokens.length === 0) await compareWithLatest();
     try {
       await write(base);
@@ -83,13 +83,13 @@ export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edi
       if (isStale(error)) rebase(await read());
       throw error;
     }
-    if (options.staysOpen !== true) return draft.set(undefined);
+    if (keepNewer === undefined) return draft.set(undefined);
     const latest = await read().catch((cause: unknown) => {
       throw new Error('The changes are saved, but they could not be read back. Reload the page.', { cause });
     });
     setOpened(latest);
-    // Input that was entered during the request stays unsaved, with the state on which it is based.
     if (draft.get() === sent) draft.set(undefined);
+    else draft.set({ base: latest, input: keepNewer(input, getPending().input), conflict: undefined });
   };
   const { base, input, conflict } = getPending();
   return {
