@@ -39,7 +39,9 @@ async function changeAnyField(request: Requester, resource: ResourceRef): Promis
     const changes = collectChanges(editForm, before, {
       [field.name]: pickOtherInput(field, getInitialInput(field, before)),
     });
-    await editLatest(request, resource, validChanges[getResourcePath(resource)] ?? { ...extra, ...changes }).catch(() => undefined);
+    await editLatest(request, resource, validChanges[getResourcePath(resource)] ?? { ...extra, ...changes }).catch(
+      () => undefined,
+    );
     if (!isDeepStrictEqual(await readResource(request, resource), before)) return true;
   }
   return false;

@@ -100,9 +100,11 @@ export function PolicyEditor({ name, seen, proposal }: PolicyEditorProps): JSX.E
     draftKey: proposal === undefined ? storedPath : `tighten ${storedPath}`,
     seen,
     read: async () =>
-      name === '' ? seen : await readSeen(request, encodePath(storedPath)).catch((error: unknown) => {
-        throw hasStatus(error, 404) ? new Error(`Not saved: someone else has deleted ${name}.`) : error;
-      }),
+      name === ''
+        ? seen
+        : await readSeen(request, encodePath(storedPath)).catch((error: unknown) => {
+            throw hasStatus(error, 404) ? new Error(`Not saved: someone else has deleted ${name}.`) : error;
+          }),
     toInput: (stored) => ({ name, text: proposal ?? getRules(stored) }),
     merge: (base, input, latest) => {
       const text = mergeText(getRules(base), input.text, getRules(latest));
