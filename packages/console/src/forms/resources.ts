@@ -4,7 +4,6 @@ import { type ApiResponse, encodePath, hasStatus, type Requester, ApiError } fro
 import { buildEditBody } from './draft.ts';
 import type { ResourceType } from './schema.ts';
 import type { Precondition, Seen } from '../api/precondition.ts';
-import { toApiError } from '../api/use-query.ts';
 
 /** One resource. `name` is empty for a configuration, and for a new resource whose name the server generates. */
 export interface ResourceRef {
@@ -60,7 +59,9 @@ export async function createResource(
   } catch (error) {
     if (!hasStatus(error, 400) || type.createPath !== undefined) throw error;
     // The server refuses any precondition on a path whose read has no state, such as a plugin's.
-    const found = await request(encodePath(path)).catch(toApiError);
+    const found = await request(encodePath(path)).catch((cause: unknown) =>
+      cause instanceof ApiError ? cause : Promise.reject(cause),
+    );
     const isFailure = found instanceof ApiError;
     if (found.state.tokens.length > 0 || (isFailure && found.status !== 404)) throw error;
     if (!isFailure) throw new Error(`This ${type.noun} already exists. Open it to edit it.`, { cause: error });
