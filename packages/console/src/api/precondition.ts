@@ -9,7 +9,7 @@ export interface Seen<T> {
   readonly state: SeenState;
 }
 
-/** The reasons for which a request depends on no state that a page shows. `test/console/exempt-paths.ts` lists the paths. */
+/** Why a request depends on no state that a page shows. `test/console/exempt-paths.ts` lists the paths. */
 type Exemption =
   /** It stores nothing, like a lookup or an encryption. */
   | 'query'

@@ -35,7 +35,8 @@ function mergeValue(
   }
   // The order of multi-line elements, such as SQL statements, matters.
   if (type !== 'list' || isMultiline || !Array.isArray(theirs)) return { isConflict: true };
-  const [before, after] = [new Set(asStringArray(base)), new Set(asStringArray(ours))];
+  const before = new Set(asStringArray(base));
+  const after = new Set(asStringArray(ours));
   const kept = asStringArray(theirs).filter((item) => after.has(item) || !before.has(item));
   return { value: [...new Set([...kept, ...[...after].filter((item) => !before.has(item))])], isConflict: false };
 }

@@ -10,7 +10,8 @@ interface LineChange {
 export function mergeText(base: string, ours: string, theirs: string): string | undefined {
   if (ours === theirs || theirs === base) return ours;
   if (ours === base) return theirs;
-  const [a, b] = [findLineChange(base, theirs), findLineChange(base, ours)];
+  const a = findLineChange(base, theirs);
+  const b = findLineChange(base, ours);
   const [first, second] = a.end <= b.start ? [a, b] : [b, a];
   if (first.end > second.start) return undefined;
   const lines = splitLines(base);
@@ -26,7 +27,8 @@ export function mergeText(base: string, ours: string, theirs: string): string | 
 
 /** Finds the one range of lines outside which two texts are equal. */
 export function findLineChange(before: string, after: string): LineChange {
-  const [old, now] = [splitLines(before), splitLines(after)];
+  const old = splitLines(before);
+  const now = splitLines(after);
   const shared = Math.min(old.length, now.length);
   let start = 0;
   while (start < shared && old[start] === now[start]) start++;
