@@ -213,7 +213,7 @@ export async function readState(request: Requester, path: string, signal?: Abort
   try {
     return (await request(path, { signal })).state;
   } catch (error) {
-    if (error instanceof ApiError && hasStatus(error, 403, 404)) return error.state;
+    if (error instanceof ApiError && hasStatus(error, 400, 403, 404)) return error.state;
     throw error;
   }
 }

@@ -77,7 +77,7 @@ async function readAuthorityOptions(
   readonly form: FormSchema;
 }> {
   // The state is read first, so that it is never newer than the list.
-  const state = await readState(request, `${encodePath(mount)}/issuers?list=true`, signal);
+  const state = await readState(request, `${encodePath(mount)}/config/issuers`, signal);
   const [issuers, mounts, form] = await Promise.all([
     listEntries(request, `${mount}/issuers`, signal),
     listMounts(request, 'secret', signal),
