@@ -90,9 +90,7 @@ function nameAppRoleLogin(folder: string, alias: Alias): string | undefined {
   const role = findMetadata(alias, 'role_name');
   if (role === undefined) return undefined;
   if (!alias.name.startsWith(`${role}/`)) return folder + role;
-  return role.startsWith(hostGroupRolePrefix)
-    ? `host:${alias.name.slice(role.length + 1)}`
-    : folder + alias.name;
+  return role.startsWith(hostGroupRolePrefix) ? `host:${alias.name.slice(role.length + 1)}` : folder + alias.name;
 }
 
 function findMetadata({ metadata }: Alias | Entity, name: string): string | undefined {
