@@ -156,6 +156,8 @@ export function disableMount(
   const path = resolveMountPath(target);
   const mount = byPath.get(path) ?? all.find((closing) => closing.path === path);
   if (mount === undefined) return { reply: {} };
+  // An earlier attempt has closed its mount, so an open one at this path is newer than the request.
+  if (call.supersedes !== undefined && !mount.isClosing) return { reply: {} };
   return {
     facts: mount.isClosing ? [] : [{ type: 'mountClosed', id: mount.id }],
     expects: [expectMountUnchanged(call, path)],

@@ -87,6 +87,17 @@ test('a repeated request gets its first reply, although it has changed the state
   expect(await root.read('secret/metadata/repeated', 'data.current_version')).toBe(1);
 });
 
+test('a repeated unmount keeps a newer mount at the same path', async () => {
+  const path = 'sys/mounts/reused';
+  await root.write(path, { type: 'kv' });
+  const headers = { ...ifState(await readState(root, path)), 'Idempotency-Key': 'unmount' };
+  expect(await send('DELETE', path, headers)).toBe('ok');
+  await root.write(path, { type: 'kv' });
+  await root.write('reused/a', { a: 'b' });
+  expect(await send('DELETE', path, headers)).toBe('ok');
+  expect(await root.status('GET', 'reused/a')).toBe(200);
+});
+
 test('a token reveals no change to a caller who can no longer read', async () => {
   const path = 'secret/data/private';
   const user = await createReader('private', `path "${path}" { capabilities = ["create", "update", "read"] }`);
