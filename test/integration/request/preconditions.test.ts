@@ -98,6 +98,15 @@ test('a repeated unmount keeps a newer mount at the same path', async () => {
   expect(await root.status('GET', 'reused/a')).toBe(200);
 });
 
+test('an attempt that loses a race with its predecessor does not wait for the old state', async () => {
+  const path = 'sys/mounts/raced';
+  await root.write(path, { type: 'kv' });
+  const headers = { ...ifState(await readState(root, path)), 'Idempotency-Key': 'raced' };
+  const unmount = (attempt: string) => send('DELETE', path, { ...headers, 'X-Lockstep-Attempt': attempt });
+  const [, later] = await Promise.all([unmount('1'), unmount('2')]);
+  expect(later).toBe('ok');
+});
+
 test('a token reveals no change to a caller who can no longer read', async () => {
   const path = 'secret/data/private';
   const user = await createReader('private', `path "${path}" { capabilities = ["create", "update", "read"] }`);

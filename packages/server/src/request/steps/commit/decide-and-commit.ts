@@ -78,11 +78,12 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
     if (isReplayable(admitted, previous))
       return { kind: 'completed', reply: await replayReply(runtime, previous, call.now) };
     await requireNewerAttempt(request, idempotency, inFlight.firstIdempotencyVersion);
+    inFlight.progress.notePreconditionsMet();
   }
   const replaceable = requireTokensReplaceableOnRetry(runtime, previous?.results ?? [], call.now);
 
   // 2. Decide. The handler changes nothing. An applied attempt has already met the request's preconditions.
-  if (inFlight.isConditional && previous === undefined && !inFlight.progress.hasMetPreconditions) {
+  if (inFlight.isConditional && !inFlight.progress.hasMetPreconditions) {
     try {
       inFlight.progress.notePreconditions(await checkPreconditions(runtime, attempt));
     } catch (error) {
