@@ -107,6 +107,15 @@ test('an attempt that loses a race with its predecessor does not wait for the ol
   expect(later).toBe('ok');
 });
 
+test('a handler that commits by itself reports a lost race as stale', async () => {
+  const path = `sys/locked-users/${String(await root.read('sys/auth/userpass', 'data.accessor'))}/unlock/a`;
+  for (let round = 0; round < 10; round++) {
+    const headers = ifState(await readState(root, 'cubbyhole/raced'));
+    const outcomes = await Promise.all([send('POST', 'cubbyhole/raced', {}, { round }), send('POST', path, headers)]);
+    expect(['ok', '412 stale']).toContain(outcomes[1]);
+  }
+});
+
 test('a token reveals no change to a caller who can no longer read', async () => {
   const path = 'secret/data/private';
   const user = await createReader('private', `path "${path}" { capabilities = ["create", "update", "read"] }`);

@@ -271,6 +271,10 @@ async function runHandler(
   } catch (error) {
     if (inFlight.wantsStateToken && isAbsence(error))
       inFlight.stateToken = issueStateToken(runtime, attempt, { error });
+    // The handler's own transaction has lost a race. The next attempt reports whether the named state has changed.
+    const unmet =
+      error instanceof ConflictError && runtime.findUnmetExpectation(progress.preconditions ?? [], call.now);
+    if (unmet) return { conflict: unmet };
     // A repeated login would count twice toward the lockout of an external directory.
     const isWrite = route.operation !== 'read' && route.operation !== 'list' && !route.isPublic;
     if (!isWrite || progress.hasWritten || !isClientError(error)) throw error;
