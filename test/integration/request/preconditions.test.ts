@@ -116,6 +116,16 @@ test('a handler that commits by itself reports a lost race as stale', async () =
   }
 });
 
+test("limits the records of all of a write's tokens together", async () => {
+  await root.write('sys/mounts/many', { type: 'kv-v2' });
+  for (let group = 0; group < 14; group++)
+    await Promise.all(Array.from({ length: 50 }, (_, at) => root.write(`many/data/${group}-${at}`, { data: {} })));
+  const token = await readState(root, 'many/detailed-metadata?list=true');
+  const write = (count: number) => send('POST', 'cubbyhole/many', ifState(...Array(count).fill(token)), { a: 'b' });
+  expect(await write(8)).toMatch(/^413 .*10000/);
+  expect(await write(1)).toBe('ok');
+});
+
 test('a token reveals no change to a caller who can no longer read', async () => {
   const path = 'secret/data/private';
   const user = await createReader('private', `path "${path}" { capabilities = ["create", "update", "read"] }`);

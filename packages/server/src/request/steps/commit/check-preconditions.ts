@@ -36,8 +36,12 @@ export async function checkPreconditions(
   const preconditions = parsePreconditions(request);
   const states = preconditions.tokens.map((token) => openStateToken(runtime, token));
   const expects: TransactionExpectation[] = [];
-  for (const state of states) expects.push(...(await requireSameState(runtime, attempt, state)));
-  if (preconditions.onlyCreates) expects.push(...(await requireAbsent(runtime, attempt)));
+  const add = (more: readonly TransactionExpectation[]): void => {
+    requireWithinLimit(expects.length + more.length);
+    expects.push(...more);
+  };
+  for (const state of states) add(await requireSameState(runtime, attempt, state));
+  if (preconditions.onlyCreates) add(await requireAbsent(runtime, attempt));
   return expects;
 }
 
@@ -66,7 +70,7 @@ async function requireSameState(
   if (!isComparable(admitted)) throw createStaleError(path);
   const result = await runRead(runtime, admitted);
   if (digestState(admitted, result) !== digest) throw createStaleError(path);
-  return [...admitted.expects, admitted.mountsUnchanged, ...takeExpectations(admitted.reads, path)];
+  return [...admitted.expects, admitted.mountsUnchanged, ...admitted.reads.take<never>([])];
 }
 
 /** Asks the route whether its target exists, or else reads the same path with the server's authority. */
@@ -85,7 +89,7 @@ async function requireAbsent(runtime: Runtime, attempt: Attempt): Promise<readon
     const message = `${object} already exists; nothing was changed, choose another name`;
     throw new LockstepError('precondition-unmet', message, { subcode: 'exists' });
   }
-  return takeExpectations(reads, request.path);
+  return reads.take<never>([]);
 }
 
 async function hasReadResult(runtime: Runtime, request: ScopedRequest, write: AdmittedRequest): Promise<boolean> {
@@ -115,12 +119,12 @@ async function runRead(
   }
 }
 
-function takeExpectations(reads: ReadSet, path: string): readonly TransactionExpectation[] {
-  const expects = reads.take<never>([]);
-  if (expects.length <= keysPerDecisionMax) return expects;
+/** Every node checks all expectations of a transaction in one step of its event loop. */
+function requireWithinLimit(count: number): void {
+  if (count <= keysPerDecisionMax) return;
   throw new LockstepError(
     'too-large',
-    `the state of "${path}" has ${expects.length} stored records, and a precondition can have ${keysPerDecisionMax}; nothing was changed`,
+    `the preconditions of this request depend on more than ${keysPerDecisionMax} stored records; nothing was changed, name fewer or smaller reads`,
   );
 }
 
