@@ -54,6 +54,13 @@ describe('a search for leases', () => {
     expect(await listIds(denied, { prefix: 'auth/userpass/' })).toHaveLength(1);
   });
 
+  test('shows nothing that the caller may list only in a wrapped response', async () => {
+    const lookup = 'path "sys/leases/lookup/*" {\n capabilities = ["list", "sudo"]\n min_wrapping_ttl = "1m"\n}';
+    const client = await grantPolicy(root, 'wrapped', rule(path, 'read') + lookup);
+    expect(await client.status('GET', 'sys/leases/lookup/database/creds/app?list=true')).toBe(403);
+    expect(await listIds(client)).toEqual([]);
+  });
+
   test('refuses a page that is too large', async () => {
     expect(await root.status('GET', `${path}?limit=1001`)).toBe(400);
   });

@@ -101,17 +101,18 @@ async function* scanTokenLeases(runtime: StateReader, call: Call, request: Searc
  * the credentials that it may both request and revoke.
  */
 function createVisibilityCheck({ caller }: Call): (id: string) => boolean {
-  const allows = (path: string, ...required: readonly string[]): boolean => {
+  const allows = (path: string, capability: string): boolean => {
     const granted = caller?.listCapabilities?.(path) ?? [];
-    return granted.includes('root') || required.every((capability) => granted.includes(capability));
+    return granted.includes('root') || granted.includes(capability);
   };
+  const mayList = (path: string): boolean => allows(path, 'sudo') && caller?.mayAlso?.('list', path) === true;
   const isTeamMember = caller?.readsOnlyThroughTeam === true;
   const visibleByFolder = new Map<string, boolean>();
   return (id) =>
     visibleByFolder.getOrInsertComputed(
       getFolder(id),
       (folder) =>
-        allows(`sys/leases/lookup/${folder}`, 'list', 'sudo') ||
+        mayList(`sys/leases/lookup/${folder}`) ||
         (isTeamMember && allows(folder.slice(0, -1), 'read') && allows(`sys/leases/revoke/${folder}`, 'update')),
     );
 }
