@@ -1,5 +1,7 @@
 // Tests how histories and containments name a token's holder, and the jobs that start from a user's name.
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
+import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { setUpFleet } from '../../support/fleet.fixture.ts';
@@ -7,6 +9,7 @@ import { getAt } from '../../support/get-at.ts';
 import { logInNewUser } from '../../support/tenants.fixture.ts';
 import type { TestClient } from '../../support/test-client.ts';
 import { createShopTenant, job, logInAsHost, logInAsJob, logInOnHost } from '../workloads/services/team.fixture.ts';
+import { invite, password } from './team-people/people.fixture.ts';
 
 let node: TestNode;
 let root: TestClient;
@@ -35,6 +38,44 @@ test("a token's creator cannot pose as a person", async () => {
   const aliased = await root.obtainToken('auth/token/create/any', { ...named, entity_alias: 'mia' });
   expect(await writeAs(aliased)).toMatchObject({ name: 'token-mia (from root)' });
 });
+
+test("a token's creator cannot pose as a service", async () => {
+  await root.write('auth/token/roles/aliases', { allowed_entity_aliases: '*' });
+  const body = { policies: ['all'], entity_alias: 'lockstep-service:deploy' };
+  expect(await writeAs(await root.obtainToken('auth/token/create/aliases', body))).toMatchObject({
+    name: 'token (from root)',
+  });
+});
+
+test("a team's lead cannot invite a name that poses as another holder", async () => {
+  await root.write('sys/auth/staff', { type: 'userpass' });
+  await root.write('auth/staff/users/ada', { password: 'pw' });
+  await root.write('sys/teams/names', { join: false });
+  const names = [];
+  for (const name of ['root', 'token-ci', 'ada', 'bea']) {
+    const secret = await invite(root, name, {}, 'names');
+    await root.with({ token: '' }).write(`sys/users/${name}/accept`, { secret, password });
+    await root.write(`auth/userpass/users/${name}`, { token_policies: 'all' });
+    if (name === 'ada') await root.obtainToken('auth/staff/login/ada', { password: 'pw' });
+    names.push(getAt(await writeAs(await root.obtainToken(`auth/userpass/login/${name}`, { password })), 'name'));
+  }
+  expect(names).toEqual(['userpass/root', 'userpass/token-ci', 'userpass/ada', 'bea']);
+});
+
+/** Returns the name of a holder whose entity has a generated name, and one alias at a new mount. */
+async function nameAlias(type: string, alias: object): Promise<unknown> {
+  await root.call('POST', `sys/auth/named-${type}`, { body: { type } });
+  const accessor = await root.read(`sys/auth/named-${type}`, 'data.accessor');
+  const id = await root.write('identity/entity-alias', { ...alias, mount_accessor: accessor }, 'data.canonical_id');
+  return getAt(await root.write('sys/containment/contain', { principal: id }), 'containment.holder_name');
+}
+
+test.each(['mia ', 'mia\u200b', 'm\u0456a', 'TOKEN', '(ancestor namespace)'])(
+  'adds the mount to the login name %j, which looks like another',
+  async (name) => {
+    expect(await nameAlias('oidc', { name })).toBe(`named-oidc/${name}`);
+  },
+);
 
 test("names the person behind a console's token, and keeps Vault's fields", async () => {
   const session = await mia.createToken({ display_name: 'console' });
@@ -67,6 +108,21 @@ test("names an AppRole and a host, and never by the role's ID", async () => {
   const role = { role_id: 'hosts-web-id', token_policies: 'all', alias_from_metadata: 'host' };
   await root.write('auth/approle/role/hosts-web', role);
   expect(await writeAs(await logIn('hosts-web', { host: 'web-1' }))).toMatchObject({ name: 'host:web-1' });
+});
+
+test('names a Kubernetes service account with its namespace', async () => {
+  const api = await startApiServer(Date.now);
+  onTestFinished(api.close);
+  await root.write('sys/auth/pods', { type: 'kubernetes' });
+  await root.write('auth/pods/config', {
+    kubernetes_host: api.url,
+    kubernetes_ca_cert: certificate,
+    token_reviewer_jwt: await api.accounts.token('kube-system/reviewer'),
+  });
+  const role = { bound_service_account_names: '*', bound_service_account_namespaces: '*', token_policies: 'all' };
+  await root.write('auth/pods/role/any', role);
+  const pod = await root.obtainToken('auth/pods/login', { role: 'any', jwt: await api.accounts.token('shop/web') });
+  expect(await writeAs(pod)).toMatchObject({ name: 'pods/shop/web' });
 });
 
 test('names a service in a job or on a host, and an invited host', async () => {

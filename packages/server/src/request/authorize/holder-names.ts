@@ -15,6 +15,8 @@ import { getRoutingState, type Scope } from '../scope.ts';
 const nameLengthMax = 128;
 /** The auth methods at which people log in. */
 const personMethods: ReadonlySet<string> = new Set(['userpass', 'ldap', 'oidc', 'github']);
+/** Matches a login name that could be read as that of a token, a machine or, through similar characters, a person. */
+const misleadingNamePattern = /[^\w.@+-]|^(?:root$|token(?:-|$))/i;
 const untrackedReason = 'a name only describes its holder, so a rename need not repeat the request';
 
 type Reader = Pick<StateReader, 'state'>;
@@ -52,8 +54,14 @@ export function isGeneratedEntityName(name: string): boolean {
 function findEntityName(runtime: Reader, scope: Scope, entity: Entity): string | undefined {
   const host = findMetadata(entity, 'lockstep_host');
   if (host !== undefined && entity.name === `host-${host}`) return `host:${host}`;
-  const name = isGeneratedEntityName(entity.name) ? findLoginName(runtime, scope, entity) : entity.name;
+  const isLoginName = isGeneratedEntityName(entity.name) || isNamedByTeam(getIdentities(runtime, scope), entity);
+  const name = isLoginName ? findLoginName(runtime, scope, entity) : entity.name;
   return name?.slice(0, nameLengthMax).toWellFormed();
+}
+
+/** Reports whether an entity still has the name that a team's lead, who is no administrator, chose for its login. */
+function isNamedByTeam(identities: ReadableState, { teamOrigin, aliasIds, name }: Entity): boolean {
+  return teamOrigin !== undefined && aliasIds.some((id) => readAlias(identities, id)?.name === name);
 }
 
 function findLoginName(runtime: Reader, scope: Scope, entity: Entity): string | undefined {
@@ -64,17 +72,18 @@ function findLoginName(runtime: Reader, scope: Scope, entity: Entity): string | 
     const alias = readAlias(identities, id);
     if (alias === undefined) continue;
     const { name } = alias;
-    if (name.startsWith(serviceAliasPrefix)) return `service:${name.slice(serviceAliasPrefix.length)}`;
     const mount = mounts.find(({ accessor }) => accessor === alias.mountAccessor);
     if (mount === undefined) continue;
+    if (name.startsWith(serviceAliasPrefix)) return `service:${name.slice(serviceAliasPrefix.length)}`;
     const service = mount.path === spiffeAuthMount ? parseServiceId(name) : undefined;
     if (service !== undefined) return `service:${service}`;
     const folder = mount.path.slice('auth/'.length);
     if (mount.kind === 'approle') return nameAppRoleLogin(folder, alias);
-    if (!personMethods.has(mount.kind)) return folder + (findMetadata(alias, 'service_account_name') ?? name);
+    if (mount.kind === 'kubernetes') return folder + nameServiceAccount(alias);
+    if (!personMethods.has(mount.kind)) return folder + name;
     const isAmbiguous =
-      /[:/]|^(?:root$|token(?:-|$))/.test(name) ||
-      findEntityByName(identities, name) !== undefined ||
+      misleadingNamePattern.test(name) ||
+      (findEntityByName(identities, name) ?? entity).id !== entity.id ||
       mounts.some((other) => {
         if (other === mount || getMountClass(other) !== 'auth' || !personMethods.has(other.kind)) return false;
         const namesake = findAliasByName(identities, { mountAccessor: other.accessor, name, isGroupAlias: false });
@@ -91,6 +100,13 @@ function nameAppRoleLogin(folder: string, alias: Alias): string | undefined {
   if (role === undefined) return undefined;
   if (!alias.name.startsWith(`${role}/`)) return folder + role;
   return role.startsWith(hostGroupRolePrefix) ? `host:${alias.name.slice(role.length + 1)}` : folder + alias.name;
+}
+
+/** Accounts of different Kubernetes namespaces can have the same name. */
+function nameServiceAccount(alias: Alias): string {
+  const namespace = findMetadata(alias, 'service_account_namespace');
+  const account = findMetadata(alias, 'service_account_name');
+  return namespace === undefined || account === undefined ? alias.name : `${namespace}/${account}`;
 }
 
 function findMetadata({ metadata }: Alias | Entity, name: string): string | undefined {
