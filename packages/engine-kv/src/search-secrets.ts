@@ -79,12 +79,14 @@ export async function searchSecrets(call: Call, request: ListRequest & { readonl
 /** Yields the secrets below `root` in byte order. A folder that the caller may not list stands for its contents. */
 async function* scanListableNames(call: Call, root: string, after: string): AsyncGenerator<string> {
   const prefix = metadataPrefix + root;
-  const listableByFolder = new Map<string, boolean>();
+  // The caller may list this folder and its ancestors. Names are sorted, so no earlier folder is needed again.
+  let listable = '';
   const findUnlistedFolder = (name: string): string | undefined => {
     for (let end = name.indexOf('/') + 1; end > 0; end = name.indexOf('/', end) + 1) {
       const folder = name.slice(0, end);
-      if (!listableByFolder.getOrInsertComputed(folder, () => allows(call, `metadata/${root}${folder}`, 'list')))
-        return folder;
+      if (listable.startsWith(folder)) continue;
+      if (!allows(call, `metadata/${root}${folder}`, 'list')) return folder;
+      listable = folder;
     }
     return undefined;
   };
