@@ -42,3 +42,22 @@ it('runs one request of each workload and 16 others, so that busy workloads bloc
   for (const respond of held) respond();
   expect([heldCount, new Set(await Promise.all(slow))]).toEqual([5 + 16, new Set([200])]);
 });
+
+it('passes the headers of a conditional write in both directions', async () => {
+  const headers = { 'if-none-match': '*', 'x-lockstep-if-state': 'a, b', 'x-lockstep-want-state': 'true' };
+  const node = createHttpServer((request, response) =>
+    response
+      .writeHead(200, { 'X-Lockstep-Epoch': 'c:0', 'X-Lockstep-State': 'c' })
+      .end(JSON.stringify(request.headers)),
+  );
+  const connection = { addresses: [await listen(node)] };
+  const { client, proxyQueue } = openAgentContext({ connection, now: Date.now, log: () => undefined });
+  const session = openSession(client, { connection, login: { method: 'token', token: () => 'workload' } });
+  const relay = openHttpRelay(connection);
+  onTestFinished(relay.close);
+  const serve = createProxyServer({ relay, session, forcesToken: false }, proxyQueue);
+  const address = await listen(createServer({ pauseOnConnect: true }, (socket) => void serve(socket)));
+  const response = await fetch(`${address}/v1/a`, { method: 'PUT', headers: { ...headers, 'X-Vault-Token': 'own' } });
+  expect(await response.json()).toMatchObject(headers);
+  expect(response.headers.get('X-Lockstep-State')).toBe('c');
+});
