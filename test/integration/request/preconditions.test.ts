@@ -87,6 +87,45 @@ test('a repeated request gets its first reply, although it has changed the state
   expect(await root.read('secret/metadata/repeated', 'data.current_version')).toBe(1);
 });
 
+test('a repeated unmount keeps a newer mount at the same path', async () => {
+  const path = 'sys/mounts/reused';
+  await root.write(path, { type: 'kv' });
+  const headers = { ...ifState(await readState(root, path)), 'Idempotency-Key': 'unmount' };
+  expect(await send('DELETE', path, headers)).toBe('ok');
+  await root.write(path, { type: 'kv' });
+  await root.write('reused/a', { a: 'b' });
+  expect(await send('DELETE', path, headers)).toBe('ok');
+  expect(await root.status('GET', 'reused/a')).toBe(200);
+});
+
+test('an attempt that loses a race with its predecessor does not wait for the old state', async () => {
+  const path = 'sys/mounts/raced';
+  await root.write(path, { type: 'kv' });
+  const headers = { ...ifState(await readState(root, path)), 'Idempotency-Key': 'raced' };
+  const unmount = (attempt: string) => send('DELETE', path, { ...headers, 'X-Lockstep-Attempt': attempt });
+  const [, later] = await Promise.all([unmount('1'), unmount('2')]);
+  expect(later).toBe('ok');
+});
+
+test('a handler that commits by itself reports a lost race as stale', async () => {
+  const path = `sys/locked-users/${String(await root.read('sys/auth/userpass', 'data.accessor'))}/unlock/a`;
+  for (let round = 0; round < 10; round++) {
+    const headers = ifState(await readState(root, 'cubbyhole/raced'));
+    const outcomes = await Promise.all([send('POST', 'cubbyhole/raced', {}, { round }), send('POST', path, headers)]);
+    expect(['ok', '412 stale']).toContain(outcomes[1]);
+  }
+});
+
+test("limits the records of all of a write's tokens together", async () => {
+  await root.write('sys/mounts/many', { type: 'kv-v2' });
+  for (let group = 0; group < 14; group++)
+    await Promise.all(Array.from({ length: 50 }, (_, at) => root.write(`many/data/${group}-${at}`, { data: {} })));
+  const token = await readState(root, 'many/detailed-metadata?list=true');
+  const write = (count: number) => send('POST', 'cubbyhole/many', ifState(...Array(count).fill(token)), { a: 'b' });
+  expect(await write(8)).toMatch(/^413 .*10000/);
+  expect(await write(1)).toBe('ok');
+});
+
 test('a token reveals no change to a caller who can no longer read', async () => {
   const path = 'secret/data/private';
   const user = await createReader('private', `path "${path}" { capabilities = ["create", "update", "read"] }`);

@@ -78,11 +78,12 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
     if (isReplayable(admitted, previous))
       return { kind: 'completed', reply: await replayReply(runtime, previous, call.now) };
     await requireNewerAttempt(request, idempotency, inFlight.firstIdempotencyVersion);
+    inFlight.progress.notePreconditionsMet();
   }
   const replaceable = requireTokensReplaceableOnRetry(runtime, previous?.results ?? [], call.now);
 
   // 2. Decide. The handler changes nothing. An applied attempt has already met the request's preconditions.
-  if (inFlight.isConditional && previous === undefined && !inFlight.progress.hasMetPreconditions) {
+  if (inFlight.isConditional && !inFlight.progress.hasMetPreconditions) {
     try {
       inFlight.progress.notePreconditions(await checkPreconditions(runtime, attempt));
     } catch (error) {
@@ -270,6 +271,10 @@ async function runHandler(
   } catch (error) {
     if (inFlight.wantsStateToken && isAbsence(error))
       inFlight.stateToken = issueStateToken(runtime, attempt, { error });
+    // The handler's own transaction has lost a race. The next attempt reports whether the named state has changed.
+    const unmet =
+      error instanceof ConflictError && runtime.findUnmetExpectation(progress.preconditions ?? [], call.now);
+    if (unmet) return { conflict: unmet };
     // A repeated login would count twice toward the lockout of an external directory.
     const isWrite = route.operation !== 'read' && route.operation !== 'list' && !route.isPublic;
     if (!isWrite || progress.hasWritten || !isClientError(error)) throw error;
