@@ -15,12 +15,14 @@ export function mergeDraft(form: FormSchema, base: JsonObject, draft: Draft, lat
     const entered = draft[name];
     if (entered === undefined || !(name in changes)) continue;
     input[name] = entered;
+    // A secret cannot be read, so a change to it cannot be ruled out.
+    if (field.isSensitive) conflicts.push(`${formatLabel(name)} (if any)`);
     if (!theirs.includes(name) || JSON.stringify(entered) === JSON.stringify(getInitialInput(field, latest))) continue;
     const merged = mergeValue(field, base[name], changes[name], latest[name]);
     if (merged.value !== undefined) input[name] = toInput(field, merged.value);
-    if (merged.isConflict) conflicts.push(name);
+    if (merged.isConflict) conflicts.push(formatLabel(name));
   }
-  return { input, theirs: theirs.map(formatLabel), conflicts: conflicts.map(formatLabel) };
+  return { input, theirs: theirs.map(formatLabel), conflicts };
 }
 
 function mergeValue(
@@ -38,5 +40,8 @@ function mergeValue(
   const before = new Set(asStringArray(base));
   const after = new Set(asStringArray(ours));
   const kept = asStringArray(theirs).filter((item) => after.has(item) || !before.has(item));
-  return { value: [...new Set([...kept, ...[...after].filter((item) => !before.has(item))])], isConflict: false };
+  const value = [...new Set([...kept, ...[...after].filter((item) => !before.has(item))])];
+  // An empty list of constraints allows everything, which neither edit did.
+  if (value.length === 0 && after.size > 0 && theirs.length > 0) return { isConflict: true };
+  return { value, isConflict: false };
 }

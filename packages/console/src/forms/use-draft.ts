@@ -75,8 +75,9 @@ export function useDraftStore(login: Login | undefined): DraftStore {
 
 /** Returns a value that is equal for two logins only if they are known to be one person's. */
 function identifyOwner({ self, credentials }: Login): unknown {
-  const id = asString(self['entity_id']) || asString(self['accessor']);
+  // A token that someone creates for a colleague inherits the creator's entity.
+  const entity = asString(self['path']).startsWith('auth/token/') ? '' : asString(self['entity_id']);
+  const id = entity || asString(self['accessor']);
   if (id === '') return credentials.token === undefined ? self : credentials;
-  // A token that someone creates for a colleague inherits the creator's entity, but not the display name.
   return `${id} ${asString(self['display_name'])}`;
 }

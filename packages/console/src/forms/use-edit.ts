@@ -56,7 +56,9 @@ export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edi
     draft.get() ?? { base: opened, input: toInput(opened.value), conflict: undefined };
   const rebase = (latest: Seen<Stored>): never => {
     const { base, input: entered, conflict } = getPending();
-    const { input, theirs, conflicts } = merge(base.value, entered, latest.value);
+    const { input, theirs, ...merged } = merge(base.value, entered, latest.value);
+    // The input still replaces what it replaced after an earlier refusal.
+    const conflicts = [...new Set([...(conflict?.conflicts ?? []), ...merged.conflicts])];
     draft.set({ base: latest, input, conflict: { before: conflict?.before ?? base.value, conflicts } });
     setOpened(latest);
     const outcome =
@@ -70,7 +72,7 @@ export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edi
   /** Stands in for the server's check where a read has no state, as for a plugin. It can miss a concurrent write. */
   const compareWithLatest = async (): Promise<void> => {
     const latest = await read().catch((error: unknown) =>
-      hasStatus(error, 403, 404) ? undefined : Promise.reject(error),
+      hasStatus(error, 403) ? undefined : Promise.reject(error),
     );
     const { base, input } = getPending();
     if (latest !== undefined && merge(base.value, input, latest.value).theirs.length > 0) rebase(latest);

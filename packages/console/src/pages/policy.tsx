@@ -18,7 +18,7 @@ import { type Seen, unknownState } from '../api/precondition.ts';
 import { useImpactConfirmation } from '../reports/use-impact-confirmation.tsx';
 import { EditStatus } from '../forms/edit-status.tsx';
 import { useEdit } from '../forms/use-edit.ts';
-import { findLineChange, mergeText } from '../forms/merge-text.ts';
+import { findLineChange, mergePolicy } from '../forms/merge-policy.ts';
 
 const policyTemplate = 'path "secret/data/team/*" {\n  capabilities = ["read"]\n}\n';
 
@@ -107,7 +107,7 @@ export function PolicyEditor({ name, seen, proposal }: PolicyEditorProps): JSX.E
           }),
     toInput: (stored) => ({ name, text: proposal ?? getRules(stored) }),
     merge: (base, input, latest) => {
-      const text = mergeText(getRules(base), input.text, getRules(latest));
+      const text = mergePolicy(getRules(base), input.text, getRules(latest));
       return {
         input: { ...input, text: text ?? input.text },
         theirs: getRules(base) === getRules(latest) ? [] : ['the rules'],
