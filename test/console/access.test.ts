@@ -292,7 +292,7 @@ describe('a containment', () => {
     await page.getByText('No revocation is outstanding').waitFor();
     await write(secret, { data: { key: 'made-up-3' } });
     await follow(page, 'Containments');
-    await follow(page.getByRole('row', { name: 'Blocked' }), 'entity:web-2');
+    await follow(page.getByRole('row', { name: 'Blocked' }), 'web-2');
     await getRegion(page, 'Replace').getByText('written after the block').waitFor();
     await press(page, 'Release');
     await page.getByRole('dialog').getByText('auth/corp').waitFor();

@@ -291,6 +291,7 @@ describe('tools', () => {
     await field(page, 'Operation').selectOption('unwrap');
     await press(page, 'Unwrap');
     expect(await copy(page, 'value')).toBe('made-up');
+    await closeOnlyCopy(page);
     await press(page, 'Unwrap');
     await page.getByRole('alert').waitFor();
   });

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { getAt } from '../support/get-at.ts';
 import { computePasscode } from '../support/login-mfa.fixture.ts';
 import {
+  closeOnlyCopy,
   chooseUnlistedMethod,
   findChromium,
   logIn,
@@ -162,6 +163,7 @@ browserTest('enrolls a user in login MFA, and asks for the code at the next logi
   await page.getByRole('button', { name: 'Show setup URL' }).click();
   const url = await page.getByText('otpauth://').innerText();
   await page.waitForFunction("document.querySelector('img[alt^=QR]').naturalWidth > 100");
+  await closeOnlyCopy(page);
 
   await write('identity/mfa/login-enforcement/all', { mfa_method_ids: [methodId], auth_method_types: 'userpass' });
   await logOut(page);

@@ -16,8 +16,8 @@ test('the cluster page shows each region, and a standby that is lost', async ({ 
   const { page, errors } = await openSeparateConsolePage(browser, east?.http ?? '');
   await logIn(page, cluster.rootToken);
   await page.getByRole('link', { name: 'Cluster', exact: true }).click();
-  await page.getByRole('row', { name: /^east primary node-1 .* yes$/ }).waitFor();
-  await page.getByRole('row', { name: /^west standby node-2 .* yes$/ }).waitFor();
+  await page.getByRole('row', { name: /^east primary node-1 .* yes Checked at / }).waitFor();
+  await page.getByRole('row', { name: /^west standby node-2 .* yes Checked at / }).waitFor();
 
   await west?.process.kill();
   await (await cluster.waitForLeader()).call('POST', 'secret/data/a', { body: { data: { a: 'b' } } });

@@ -9,7 +9,7 @@ import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { enableDatabaseEngine, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import type { Browser, Page } from 'playwright-core';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { findChromium, logIn, logOut, openBrowser, openConsolePage } from './browser.ts';
+import { closeOnlyCopy, findChromium, logIn, logOut, openBrowser, openConsolePage } from './browser.ts';
 import { seedAccess } from './seed-access.ts';
 import { seedAdministration, seedCluster } from './seed-cluster.ts';
 import { owner, seedEnvironments, seedServices, startHost } from './seed-services.ts';
@@ -207,7 +207,9 @@ async function captureAll(page: Page, list: readonly Shot[]): Promise<void> {
     await page.locator('main').getByText(ready).first().waitFor();
     await prepare?.(page);
     await capture(page, name);
-    if (await page.getByRole('dialog').isVisible()) await page.keyboard.press('Escape');
+    const dialog = page.getByRole('dialog');
+    if (await dialog.getByRole('button', { name: 'Download', exact: true }).isVisible()) await closeOnlyCopy(page);
+    else if (await dialog.isVisible()) await page.keyboard.press('Escape');
   }
 }
 

@@ -100,7 +100,7 @@ interface SessionCallbacks {
 }
 
 function createSession(
-  { credentials, self }: Login,
+  { credentials, self, warnings }: Login,
   selected: string,
   { setWaiting, replace, end }: SessionCallbacks,
 ): Session {
@@ -109,6 +109,7 @@ function createSession(
   return {
     credentials,
     self,
+    warnings,
     namespace,
     tokenNamespace,
     // The layout reads the real permissions and mounts.

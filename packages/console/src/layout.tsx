@@ -43,7 +43,7 @@ export function Layout(props: LayoutProps): JSX.Element {
   }, [[route.section, ...route.parts].join('/')]);
   // After a failure, as in a locked namespace, each page reports its own error.
   const access = query.kind === 'loading' ? undefined : query.kind === 'loaded' ? query.value : unknownAccess;
-  const [request, warnings] = useWarnings(session.request);
+  const [request, warnings] = useWarnings(session);
   useLayoutEffect(() => warnings.clear('reads'), [session.namespace, location.hash]);
   const restricted = useMemo(() => {
     const { mounts, teams, usesAccessRequests, ...permissions } = access ?? unknownAccess;

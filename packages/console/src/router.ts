@@ -1,4 +1,4 @@
-import { useLayoutEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { normalizeNamespace } from './api/namespace-path.ts';
 
 /**
@@ -37,15 +37,45 @@ export function buildLink(
   return `#/${[section, ...parts].map(encodeURIComponent).join('/')}${search.size > 0 ? `?${search}` : ''}`;
 }
 
+/** Each function returns to the URL of a page that must stay open. */
+const navigationGuards = new Set<() => void>();
+
+/** Calls `listener` when the URL may have changed. Returns the function that stops this. */
+function listenToNavigation(listener: () => void): () => void {
+  const onPopState = (): void => {
+    for (const guard of navigationGuards) guard();
+    listener();
+  };
+  // Unlike `hashchange`, this event also occurs if the namespace changes together with the fragment.
+  addEventListener('popstate', onPopState);
+  return () => removeEventListener('popstate', onPopState);
+}
+
+/**
+ * Keeps the current page open while `isActive`, and calls `onRefused` instead of leaving it, as for the Back button.
+ * The returned function ends this at once, without waiting for a render.
+ */
+export function useNavigationGuard(isActive: boolean, onRefused: () => void): () => void {
+  const release = useRef<() => void>(undefined);
+  useLayoutEffect(() => {
+    if (!isActive) return undefined;
+    const url = location.href;
+    const guard = (): void => {
+      if (location.href === url) return;
+      history.pushState(null, '', url);
+      onRefused();
+    };
+    navigationGuards.add(guard);
+    release.current = () => navigationGuards.delete(guard);
+    return release.current;
+  }, [isActive]);
+  return () => release.current?.();
+}
+
 export function useHashRoute(): HashRoute {
   const [hash, setHash] = useState(location.hash);
   // A deferred effect would miss a navigation that directly follows the first render.
-  useLayoutEffect(() => {
-    const onHashChange = (): void => setHash(location.hash);
-    // Unlike `hashchange`, this event also occurs if the namespace changes together with the fragment.
-    addEventListener('popstate', onHashChange);
-    return () => removeEventListener('popstate', onHashChange);
-  }, []);
+  useLayoutEffect(() => listenToNavigation(() => setHash(location.hash)), []);
   return parseHashRoute(hash);
 }
 
@@ -64,8 +94,7 @@ export function useSecretLink<T>(
     };
     take();
     // Opening the link in a tab that already shows the console loads no new page.
-    addEventListener('popstate', take);
-    return () => removeEventListener('popstate', take);
+    return listenToNavigation(take);
   }, []);
   return [value, () => setValue(undefined)];
 }
@@ -101,11 +130,7 @@ export function getSelectedNamespace(): string {
 
 export function useSelectedNamespace(): string {
   const [namespace, setNamespace] = useState(getSelectedNamespace);
-  useLayoutEffect(() => {
-    const onPopState = (): void => setNamespace(getSelectedNamespace());
-    addEventListener('popstate', onPopState);
-    return () => removeEventListener('popstate', onPopState);
-  }, []);
+  useLayoutEffect(() => listenToNavigation(() => setNamespace(getSelectedNamespace())), []);
   return namespace;
 }
 

@@ -1,13 +1,17 @@
 // Starts, resumes and ends a login. It is kept in a cookie that scripts cannot read, or else in the page's memory.
 import { asString, asStringArray, type JsonObject } from './fields.ts';
-import { ApiError, callApi, type Credentials, encodePath, hasStatus } from './request.ts';
+import { ApiError, type ApiResponse, callApi, type Credentials, encodePath, hasStatus } from './request.ts';
 
 export interface Login {
   /** Has a token only if the login is kept in memory. */
   readonly credentials: Credentials;
   /** Response data of `auth/token/lookup-self`. */
   readonly self: JsonObject;
+  /** The warnings of the login response. A resumed login has none. */
+  readonly warnings?: readonly string[] | undefined;
 }
+
+export type LoginResponse = Pick<ApiResponse, 'auth' | 'warnings'>;
 
 const sessionPath = 'sys/console/session';
 const cookie: Credentials = { consoleMode: 'session' };
@@ -42,28 +46,34 @@ export async function resumeLogin(): Promise<Login | undefined> {
   return self && { credentials: cookie, self };
 }
 
-/** Completes a login from the `auth` object of its response, whose token is empty if the response set the cookie. */
-export async function completeLogin(auth: JsonObject): Promise<Login> {
+/** Completes a login from its response, whose token is empty if the response set the cookie. */
+export async function completeLogin({ auth = {}, warnings }: LoginResponse): Promise<Login> {
   const token = asString(auth['client_token']);
   const self = await lookUpOwnToken(token === '' ? cookie : { token });
   // If the browser dropped the new cookie, it may have sent an older one.
   const isOtherToken = 'accessor' in auth && self?.['accessor'] !== undefined && self['accessor'] !== auth['accessor'];
   if (token === '' && (self === undefined || isOtherToken)) throw new CookieLostError();
   if (self === undefined) throw new Error('This token has expired, was revoked, or belongs to another cluster.');
-  return { credentials: token === '' ? cookie : { token }, self };
+  return { credentials: token === '' ? cookie : { token }, self, warnings };
 }
 
-/** Exchanges a token for a session cookie. Returns an `auth` object, which keeps a token that cannot have a cookie. */
-export async function loginWithToken(token: string, consoleMode: Credentials['consoleMode']): Promise<JsonObject> {
+/** Exchanges a token for a session cookie. The result keeps a token that cannot have a cookie. */
+export async function loginWithToken(token: string, consoleMode: Credentials['consoleMode']): Promise<LoginResponse> {
   if (token === '') throw new Error('Enter a token.');
   try {
-    if (consoleMode !== undefined)
-      return (await callApi(sessionPath, { method: 'POST', precondition: { exempt: 'login' }, token, consoleMode }))
-        .data;
+    if (consoleMode !== undefined) {
+      const { data, warnings } = await callApi(sessionPath, {
+        method: 'POST',
+        precondition: { exempt: 'login' },
+        token,
+        consoleMode,
+      });
+      return { auth: data, warnings };
+    }
   } catch (error) {
     if (!hasStatus(error, 400, 403, 404)) throw error;
   }
-  return { client_token: token };
+  return { auth: { client_token: token }, warnings: [] };
 }
 
 /**

@@ -1,5 +1,6 @@
 import { callApi, nodeUrl, type RequestOptions } from './request.ts';
-import { type JsonObject, asString } from './fields.ts';
+import { asString } from './fields.ts';
+import type { LoginResponse } from './login.ts';
 
 const channelName = 'lockstep-login';
 const waitMs = 5 * 60_000;
@@ -10,7 +11,7 @@ export async function loginWithOidc(
   { namespace = '', consoleMode }: RequestOptions,
   mount: string,
   role: string,
-): Promise<JsonObject> {
+): Promise<LoginResponse> {
   // Open the window before the first await, or the popup blocker rejects it.
   const popup = open('about:blank', 'lockstep-login', 'popup,width=520,height=680');
   if (popup === null) throw new Error('the login window was blocked; allow pop-ups for this page');
@@ -32,8 +33,7 @@ export async function loginWithOidc(
     popup.location.href = address;
     const { state, code } = await callback;
     const query = { state, code, client_nonce: nonce };
-    const response = await callApi(`auth/${mount}/oidc/callback`, { query, namespace, consoleMode });
-    return response.auth ?? {};
+    return await callApi(`auth/${mount}/oidc/callback`, { query, namespace, consoleMode });
   } finally {
     popup.close();
   }

@@ -1,7 +1,8 @@
 import { type Context, createContext } from 'preact';
-import { useMemo, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { isChange } from './precondition.ts';
 import type { Requester } from './request.ts';
+import type { Session } from './session.ts';
 
 interface ServerWarning {
   readonly path: string;
@@ -22,8 +23,14 @@ export const WarningContext: Context<WarningLog> = createContext<WarningLog>({ t
 const warningsMax = 50;
 
 /** Returns a requester that collects the warnings of all responses. A read replaces the earlier ones of its path. */
-export function useWarnings(send: Requester): readonly [Requester, WarningLog] {
+export function useWarnings({
+  request: send,
+  warnings: ofLogin,
+}: Pick<Session, 'request' | 'warnings'>): readonly [Requester, WarningLog] {
   const [warnings, setWarnings] = useState<readonly ServerWarning[]>([]);
+  useLayoutEffect(() => {
+    if (ofLogin !== undefined) setWarnings(ofLogin.map((text) => ({ path: '', text, isLasting: true })));
+  }, [ofLogin]);
   const request = useMemo<Requester>(
     () => async (path, options) => {
       const response = await send(path, options);

@@ -54,12 +54,13 @@ export function TextField({
   );
 }
 
-interface TextAreaFieldProps extends Pick<TextFieldProps, 'name' | 'label' | 'hint' | 'required'> {
+interface TextAreaFieldProps
+  extends Pick<TextFieldProps, 'name' | 'label' | 'hint' | 'required' | 'value' | 'onInput'> {
   /** Masks the text unless the field has the focus. */
   readonly isMasked?: boolean;
 }
 
-export function TextAreaField({ label, hint, isMasked = false, ...input }: TextAreaFieldProps): JSX.Element {
+export function TextAreaField({ label, hint, isMasked = false, onInput, ...input }: TextAreaFieldProps): JSX.Element {
   const id = useId();
   return (
     <div class="field">
@@ -69,6 +70,7 @@ export function TextAreaField({ label, hint, isMasked = false, ...input }: TextA
         id={id}
         class={isMasked ? 'mono masked' : 'mono'}
         rows={5}
+        onInput={(event) => onInput?.(event.currentTarget.value)}
         spellcheck={false}
         {...(hint === undefined ? {} : { 'aria-describedby': `${id}-hint` })}
       />

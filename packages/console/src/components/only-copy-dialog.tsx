@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import { downloadFile } from './download.ts';
 import { Dialog } from './forms.tsx';
 import { useUnloadPrompt } from './use-unload-prompt.ts';
+import { useNavigationGuard } from '../router.ts';
 
 interface OnlyCopyProps {
   readonly title: string;
@@ -19,7 +20,14 @@ export function OnlyCopyDialog({ title, fileName, text, onClose, children }: Onl
   // A count, because each Escape closes the native dialog, and only a render opens it again.
   const [closeCount, setCloseCount] = useState(0);
   useUnloadPrompt(() => !isDownloaded);
-  const close = (): void => (isDownloaded ? onClose() : setCloseCount(closeCount + 1));
+  const ask = (): void => setCloseCount((count) => count + 1);
+  const allowNavigation = useNavigationGuard(!isDownloaded, ask);
+  const closeForGood = (): void => {
+    // `onClose` may open another page.
+    allowNavigation();
+    onClose();
+  };
+  const close = isDownloaded ? closeForGood : ask;
   const download = (): void => {
     downloadFile(fileName, new Blob([text]));
     setDownloaded(true);
@@ -40,7 +48,7 @@ export function OnlyCopyDialog({ title, fileName, text, onClose, children }: Onl
         <div class="notice refused" role="alert">
           <strong>This is the only copy. Have you stored it?</strong>
           <p>
-            <button type="button" class="danger" onClick={onClose}>
+            <button type="button" class="danger" onClick={closeForGood}>
               Close for good
             </button>
           </p>

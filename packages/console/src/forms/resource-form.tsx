@@ -22,6 +22,8 @@ interface ResourceFormProps {
   readonly seen: Seen<JsonObject> | undefined;
   readonly presets?: Draft | undefined;
   readonly submitLabel?: string;
+  /** Throws to refuse the values before they are sent. */
+  readonly validate?: ((changes: JsonObject) => void) | undefined;
   readonly onSaved: (saved: SavedResource) => void;
   readonly onCancel?: () => void;
 }
@@ -68,6 +70,7 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
         onSubmit={async (values) => {
           const name = getName(values);
           const { changes, stored, precondition } = values;
+          props.validate?.(changes);
           if (stored !== undefined) await confirmEdit(changes);
           const response = await (stored === undefined
             ? createResource(request, { type, name }, changes)

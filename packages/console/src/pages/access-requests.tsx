@@ -1,6 +1,6 @@
 import type { AccessRequestList, ReportedAccessRequest, RequestableGroup } from '@lockstep/reports/access-requests';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import type { Requester } from '../api/request.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
@@ -10,6 +10,7 @@ import { ActionForm, Dialog, SelectField, TextField } from '../components/forms.
 import { QueryResult } from '../components/query-result.tsx';
 import { formatLocalTime } from '../components/time.tsx';
 import { type Columns, PagedTable } from '../reports/paged-list.tsx';
+import { useFieldDraft } from '../forms/use-field-draft.ts';
 
 const path = 'sys/access-requests';
 const pollIntervalMs = 5_000;
@@ -18,20 +19,25 @@ const pollIntervalMs = 5_000;
 export function AccessRequestsPage(): JSX.Element {
   const { request } = useSession();
   const [query, refresh] = useQuery('requests', (signal) => listAccessRequests(request, {}, signal), pollIntervalMs);
-  const groups = query.kind === 'loaded' ? query.value.groups : [];
+  // Keep the last groups during an outage, so that an open dialog stays open.
+  const latest = useRef<readonly RequestableGroup[]>(undefined);
+  if (query.kind === 'loaded') latest.current = query.value.groups;
+  const groups = latest.current ?? [];
   return (
     <>
       <header class="title">
         <h1>Temporary access</h1>
-        <div class="buttons">
-          <RequestButton groups={groups.filter((one) => one.emergency)} isEmergency onDone={refresh} />
-          <RequestButton groups={groups.filter((one) => one.can_request)} isEmergency={false} onDone={refresh} />
-        </div>
+        {latest.current === undefined ? null : (
+          <div class="buttons">
+            <RequestButton groups={groups.filter((one) => one.emergency)} isEmergency onDone={refresh} />
+            <RequestButton groups={groups.filter((one) => one.can_request)} isEmergency={false} onDone={refresh} />
+          </div>
+        )}
       </header>
       <p>
         An approval adds the requester to a group for a limited time. Its end revokes the credentials obtained with it.
       </p>
-      <QueryResult query={query} resource="the access requests">
+      <QueryResult query={query} resource="the access requests" showsCheckTime>
         {({ requests, total }) => (
           <PagedTable
             title="Requests"
@@ -169,10 +175,15 @@ export function RequestButton({
   readonly onDone: () => void;
 }): JSX.Element | null {
   const { request } = useSession();
-  const [chosen, choose] = useState<RequestableGroup>();
-  if (groups.length === 0) return null;
+  const draft = useFieldDraft(JSON.stringify(['access request', isEmergency, groups.map(({ name }) => name)]));
+  const [isOpen, setOpen] = useState(draft.isUnsent);
+  const chosen = groups.find(({ name }) => name === draft.choice('group').value) ?? groups[0];
+  if (chosen === undefined) return null;
   const label = isEmergency ? 'Take emergency access' : 'Request access';
-  const close = () => choose(undefined);
+  const close = (): void => {
+    draft.discard();
+    setOpen(false);
+  };
   const submit = async (field: (name: string) => string): Promise<void> => {
     const body = { group: field('group'), reason: field('reason'), ttl: field('ttl').trim(), emergency: isEmergency };
     await request(path, { method: 'POST', precondition: { exempt: 'issuance' }, body });
@@ -181,10 +192,10 @@ export function RequestButton({
   };
   return (
     <>
-      <button type="button" class={isEmergency ? 'quiet' : undefined} onClick={() => choose(groups[0])}>
+      <button type="button" class={isEmergency ? 'quiet' : undefined} onClick={() => setOpen(true)}>
         {label}
       </button>
-      {chosen === undefined ? null : (
+      {isOpen ? (
         <Dialog title={label} onClose={close}>
           <p class="muted">
             {isEmergency
@@ -200,22 +211,21 @@ export function RequestButton({
             <SelectField
               name="group"
               label="Group"
-              value={chosen.name}
               choices={groups.map(({ name }) => ({ value: name, label: name }))}
-              onChange={(name) => choose(groups.find((one) => one.name === name))}
+              {...draft.choice('group', chosen.name)}
             />
             <TextField
               key={chosen.name}
               name="ttl"
               label="Duration"
-              value={chosen.max_ttl < 3_600 ? `${chosen.max_ttl}s` : '1h'}
+              {...draft.text(`ttl ${chosen.name}`, chosen.max_ttl < 3_600 ? `${chosen.max_ttl}s` : '1h')}
               hint={`At most ${formatSeconds(chosen.max_ttl)}`}
               required
             />
-            <TextField name="reason" label="Reason" required />
+            <TextField name="reason" label="Reason" required {...draft.text('reason')} />
           </ActionForm>
         </Dialog>
-      )}
+      ) : null}
     </>
   );
 }

@@ -1,10 +1,9 @@
 import type { JSX } from 'preact';
 import { asStringArray } from '../api/fields.ts';
-import { listKeys } from '../api/pki.ts';
+import { listEntries } from '../forms/resources.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { TextField } from '../components/forms.tsx';
-import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { buildLink, type HashRoute } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
 import { EnableMountPage, MountList } from './mounts/mount-list.tsx';
@@ -22,6 +21,10 @@ import { ContainPage } from './containment/contain.tsx';
 import { ContainmentsPage } from './containment/containments.tsx';
 import { ContainmentPage } from './containment/status.tsx';
 import { QuestionForm } from '../components/question-form.tsx';
+import { LockedUsersPage } from './locked-users.tsx';
+import { resolveApiPath } from '../api/resolve-api-path.ts';
+import { QueryResult } from '../components/query-result.tsx';
+import { LinkList } from '../components/navigation.tsx';
 
 /** Renders `#/access` and the pages below it, such as `#/access/policy/NAME` and `#/access/method/MOUNT/…`. */
 export function AccessPage({ parts: [kind = '', name = '', ...rest], query }: HashRoute): JSX.Element {
@@ -30,11 +33,12 @@ export function AccessPage({ parts: [kind = '', name = '', ...rest], query }: Ha
   if (kind === 'path') return <PathPage key={name} path={name} />;
   if (kind === 'principal') return <PrincipalPage key={name} name={name} />;
   if (kind === 'unused') return <UnusedPage since={query.get('since') ?? undefined} />;
+  if (kind === 'locked') return <LockedUsersPage />;
   if (kind === 'rotations') return <RotationsPage />;
   if (kind === 'contain') return <ContainPage key={name} principal={name} />;
   if (kind === 'containments') return <ContainmentsPage />;
   if (kind === 'containment') return <ContainmentPage key={name} id={name} />;
-  if (kind === 'why') return <ExplainDenialPage id={query.get('id') ?? ''} />;
+  if (kind === 'why') return <ExplainDenialPage key={query.get('id')} id={query.get('id') ?? ''} />;
   if (kind === 'method') return <MountPage key={name} path={`auth/${name}`} parts={rest} />;
   if (kind === 'enable') return <EnableMountPage mountClass="auth" />;
   return (
@@ -63,6 +67,9 @@ function ReportLinks(): JSX.Element {
           {title}
         </a>
       ))}
+      <IfAllowed path="sys/locked-users" to="read">
+        <a href={buildLink('access', ['locked'])}>Locked users</a>
+      </IfAllowed>
     </p>
   );
 }
@@ -76,9 +83,7 @@ function CapabilityCheck(): JSX.Element {
       <QuestionForm
         submitLabel="Check"
         onAsk={async (field) => {
-          const path = field('path')
-            .trim()
-            .replace(/^\/?(v1\/)?/, '');
+          const path = await resolveApiPath(session, field('path'));
           const accessor = field('accessor').trim();
           const endpoint = accessor === '' ? 'sys/capabilities-self' : 'sys/capabilities-accessor';
           const body = { paths: [path], ...(accessor === '' ? {} : { accessor }) };
@@ -87,7 +92,7 @@ function CapabilityCheck(): JSX.Element {
         }}
       >
         <div class="side-by-side">
-          <TextField name="path" label="Path" hint="For example, secret/data/team/app" isMono required />
+          <TextField name="path" label="Path" hint="For example, secret/team/app or sys/mounts" isMono required />
           <TextField
             name="accessor"
             label="Accessor of another token"
@@ -135,7 +140,7 @@ function CapabilityResult({
 
 function Policies(): JSX.Element {
   const session = useSession();
-  const [names] = useQuery('policies', (signal) => listKeys(session, 'sys/policies/acl', signal));
+  const [names] = useQuery('policies', (signal) => listEntries(session.request, 'sys/policies/acl', signal));
   return (
     <section>
       <header class="title">
@@ -146,19 +151,11 @@ function Policies(): JSX.Element {
           </a>
         </IfAllowed>
       </header>
-      {names.kind === 'failed' ? <ApiErrorNotice error={names.error} resource="policies" /> : null}
-      {names.kind === 'loading' ? <LoadingIndicator resource="policies" /> : null}
-      {names.kind === 'loaded' ? (
-        <ul class="rows">
-          {names.value.map((name) => (
-            <li key={name}>
-              <a class="row" href={buildLink('access', ['policy', name])}>
-                <span class="name">{name}</span>
-              </a>
-            </li>
-          ))}
-        </ul>
-      ) : null}
+      <QueryResult query={names} resource="policies">
+        {(found) => (
+          <LinkList rows={found.map(({ key }) => ({ name: key, href: buildLink('access', ['policy', key]) }))} />
+        )}
+      </QueryResult>
     </section>
   );
 }

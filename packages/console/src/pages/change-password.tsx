@@ -17,16 +17,17 @@ export function ChangePasswordPage(): JSX.Element {
   const [isChanged, setChanged] = useState(false);
   const send = async (path: string, body: JsonObject): Promise<void> => {
     const consoleMode = usesCookie(session) ? 'login' : undefined;
-    const { auth = {} } = await callApi(path, {
+    const response = await callApi(path, {
       namespace,
       consoleMode,
       method: 'POST',
       precondition: { exempt: 'login' },
       body,
     });
-    if (isJsonObject(auth['mfa_requirement'])) return setRequirement(auth['mfa_requirement']);
+    const required = response.auth?.['mfa_requirement'];
+    if (isJsonObject(required)) return setRequirement(required);
     setChanged(true);
-    session.replace(await completeLogin(auth));
+    session.replace(await completeLogin(response));
   };
   const renderStep = (path: string | undefined): JSX.Element => {
     if (path === undefined) return <p>Log in with a userpass user name and password to change that password.</p>;

@@ -3,6 +3,7 @@ import { asNumber, asObjectArray, asString, asStringArray, type JsonObject } fro
 import { useSession } from '../api/session.ts';
 import { type QueryState, useQuery } from '../api/use-query.ts';
 import { ApiErrorNotice } from '../components/notices.tsx';
+import { CheckTime } from '../components/check-time.tsx';
 
 const pollIntervalMs = 2_000;
 /** Each check calls the KMS from every member, and waits for those that are unreachable. */
@@ -24,6 +25,7 @@ export function RegionsSection(): JSX.Element | null {
   return (
     <section>
       <h2>Regions</h2>
+      <CheckTime query={status} />
       {status.value['is_switching'] === true ? <p class="verdict no">A switch to {target} is in progress.</p> : null}
       <RegionTable regions={regions} />
     </section>
@@ -92,6 +94,9 @@ function renderSeals(seals: QueryState<JsonObject>, name: string): JSX.Element {
       {asStringArray(region['seal_problems']).map((problem) => (
         <div key={problem}>{problem}</div>
       ))}
+      <div>
+        <CheckTime query={seals} />
+      </div>
     </>
   );
 }

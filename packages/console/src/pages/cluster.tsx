@@ -108,7 +108,11 @@ function Members({ members }: { readonly members: readonly JsonObject[] }): JSX.
         </tbody>
       </table>
       {transferFrom === undefined ? null : (
-        <TransferLeadershipDialog name={transferFrom} onClose={() => setTransferFrom(undefined)} />
+        <TransferLeadershipDialog
+          name={transferFrom}
+          isLeader={members.some((one) => one['name'] === transferFrom && one['is_leader'] === true)}
+          onClose={() => setTransferFrom(undefined)}
+        />
       )}
     </div>
   );
@@ -125,17 +129,21 @@ function renderMemberState(member: JsonObject): JSX.Element {
 
 function TransferLeadershipDialog({
   name,
+  isLeader,
   onClose,
 }: {
   readonly name: string;
+  readonly isLeader: boolean;
   readonly onClose: () => void;
 }): JSX.Element {
   const session = useSession();
   return (
     <Dialog title={`Transfer leadership from ${name}?`} onClose={onClose}>
       <p>Requests pause briefly during the transfer. Do this before you stop or upgrade the node.</p>
+      {isLeader ? null : <p role="status">{name} is no longer the leader.</p>}
       <ActionForm
         submitLabel="Transfer"
+        isReady={isLeader}
         onCancel={onClose}
         onSubmit={async () => {
           await session.request('sys/cluster/transfer', {

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { type JsonObject, asObject, asStringArray, asString } from '../api/fields.ts';
+import { type JsonObject, asObjectArray, asStringArray, asString } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
 import { TextField } from '../components/forms.tsx';
 import { CopyButton } from '../components/masked-value.tsx';
@@ -7,6 +7,8 @@ import { formatLocalTime } from '../components/time.tsx';
 import { buildLink } from '../router.ts';
 import { HighlightedPolicy } from './policy.tsx';
 import { QuestionForm } from '../components/question-form.tsx';
+import { type Columns, PagedTable } from '../reports/paged-list.tsx';
+import { NamespacedLink } from '../reports/links.tsx';
 
 /**
  * Explains a denied request: the matching rules, the missing capabilities and the narrowest rule that would allow it.
@@ -42,9 +44,23 @@ export function ExplainDenialPage({ id }: { readonly id: string }): JSX.Element 
   );
 }
 
+const ruleColumns: Columns<JsonObject> = {
+  Policy: ({ policy, namespace }) => (
+    <NamespacedLink
+      namespace={typeof namespace === 'string' ? namespace : undefined}
+      href={buildLink('access', ['policy', asString(policy)])}
+    >
+      {asString(policy)}
+    </NamespacedLink>
+  ),
+  Path: ({ path }) => <code>{asString(path)}</code>,
+  Capabilities: ({ capabilities }) => asStringArray(capabilities).join(', '),
+  Effect: ({ decides }) => (decides === true ? 'Decides' : 'None: a more specific rule decides'),
+};
+
 function Explanation({ explanation }: { readonly explanation: JsonObject }): JSX.Element {
   const isAllowed = explanation['allowed_now'] === true;
-  const rules = Array.isArray(explanation['matched_rules']) ? explanation['matched_rules'].map(asObject) : [];
+  const rules = asObjectArray(explanation['matched_rules']);
   const suggested = asString(explanation['suggested_rule']);
   return (
     <section class="panel" role="status">
@@ -74,14 +90,7 @@ function Explanation({ explanation }: { readonly explanation: JsonObject }): JSX
           </dd>
         </div>
       </dl>
-      {rules.length > 0 ? <h3>Rules that matched</h3> : null}
-      {rules.map((rule, index) => (
-        <p key={index} class="mono small">
-          {Object.values(rule)
-            .map((value) => (Array.isArray(value) ? value.join(', ') : asString(value)))
-            .join(' · ')}
-        </p>
-      ))}
+      <PagedTable title="Rules that matched" source={{ items: rules, total: rules.length }} columns={ruleColumns} />
       {suggested === '' || isAllowed ? null : (
         <>
           <h3>

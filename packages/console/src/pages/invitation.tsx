@@ -36,7 +36,7 @@ export function InvitationPage({ invitation, clusterName, onLogin, onCancel }: I
       precondition: { exempt: 'login' },
       body: { password },
     })
-      .then(({ auth = {} }) => handleAuth(auth))
+      .then(handleAuth)
       .catch((error: unknown) =>
         setLoginError(`The password of ${username} is set, but the login failed: ${toApiError(error).message}`),
       );

@@ -5,7 +5,7 @@ import { callApi, type RequestOptions } from '../api/request.ts';
 import { type JsonObject, asString } from '../api/fields.ts';
 import { isWithinNamespace, normalizeNamespace } from '../api/namespace-path.ts';
 import { loginWithOidc } from '../api/oidc.ts';
-import { completeLogin, CookieLostError, type Login, loginWithToken } from '../api/login.ts';
+import { completeLogin, CookieLostError, type Login, type LoginResponse, loginWithToken } from '../api/login.ts';
 import { toApiError } from '../api/use-query.ts';
 import { TextField } from '../components/forms.tsx';
 import { ClusterLogo } from '../components/cluster-logo.tsx';
@@ -50,8 +50,7 @@ export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): J
 interface LoginSteps {
   /** The options of the login request. */
   readonly options: RequestOptions;
-  /** Receives the `auth` object of the response. */
-  readonly handleAuth: (auth: JsonObject) => Promise<void>;
+  readonly handleAuth: (response: LoginResponse) => Promise<void>;
   /** Present while the login needs a one-time code. */
   readonly codeForm: JSX.Element | undefined;
 }
@@ -62,9 +61,10 @@ export function useLoginSteps(namespace: string, onLogin: (login: Login) => void
   const [acceptsCookie, setAcceptsCookie] = useState(navigator.cookieEnabled);
   const options: RequestOptions = { namespace, consoleMode: acceptsCookie ? 'login' : undefined };
 
-  const handleAuth = async (auth: JsonObject): Promise<void> => {
-    if (isJsonObject(auth['mfa_requirement'])) return setMfaRequirement(auth['mfa_requirement']);
-    const login = await completeLogin(auth).catch((error: unknown) => {
+  const handleAuth = async (response: LoginResponse): Promise<void> => {
+    const requirement = response.auth?.['mfa_requirement'];
+    if (isJsonObject(requirement)) return setMfaRequirement(requirement);
+    const login = await completeLogin(response).catch((error: unknown) => {
       if (error instanceof CookieLostError) setAcceptsCookie(false);
       throw error;
     });
@@ -74,8 +74,7 @@ export function useLoginSteps(namespace: string, onLogin: (login: Login) => void
   };
   const validate = async (body: JsonObject): Promise<void> =>
     await handleAuth(
-      (await callApi('sys/mfa/validate', { ...options, method: 'POST', precondition: { exempt: 'login' }, body }))
-        .auth ?? {},
+      await callApi('sys/mfa/validate', { ...options, method: 'POST', precondition: { exempt: 'login' }, body }),
     );
 
   const codeForm = mfaRequirement && (
@@ -129,8 +128,7 @@ function NamespaceField({
 interface CredentialsFormProps {
   /** The options of the login request. */
   readonly options: RequestOptions;
-  /** Receives the `auth` object of the response. */
-  readonly onAuth: (auth: JsonObject) => Promise<void>;
+  readonly onAuth: (response: LoginResponse) => Promise<void>;
   /** Fields that every method has. */
   readonly children: ComponentChildren;
 }
@@ -196,17 +194,17 @@ function CredentialsForm({ options, onAuth, children }: CredentialsFormProps): J
   );
 }
 
-async function authenticate({ kind }: LoginMethod, options: RequestOptions, form: FormData): Promise<JsonObject> {
+async function authenticate({ kind }: LoginMethod, options: RequestOptions, form: FormData): Promise<LoginResponse> {
   const field = (name: string): string => asString(form.get(name)).trim();
-  const send = async (path: string, body: JsonObject): Promise<JsonObject> => {
-    const { auth } = await callApi(`auth/${field('mount')}/${path}`, {
+  const send = async (path: string, body: JsonObject): Promise<LoginResponse> => {
+    const response = await callApi(`auth/${field('mount')}/${path}`, {
       ...options,
       method: 'POST',
       precondition: { exempt: 'login' },
       body,
     });
-    if (!isJsonObject(auth)) throw new Error('The response has no token. Check the login path.');
-    return auth;
+    if (response.auth === undefined) throw new Error('The response has no token. Check the login path.');
+    return response;
   };
   switch (kind) {
     case 'token':

@@ -19,6 +19,7 @@ import { useImpactConfirmation } from '../reports/use-impact-confirmation.tsx';
 import { EditStatus } from '../forms/edit-status.tsx';
 import { useEdit } from '../forms/use-edit.ts';
 import { findLineChange, mergeText } from '../forms/merge-text.ts';
+import { PolicyHolders } from '../reports/policy-holders.tsx';
 
 const policyTemplate = 'path "secret/data/team/*" {\n  capabilities = ["read"]\n}\n';
 
@@ -73,7 +74,8 @@ export function PolicyHeader({ name, policy, current }: PolicyHeaderProps): JSX.
               navigate(buildLink('access'));
             }}
           >
-            Tokens with this policy keep its name but immediately lose the permissions that it grants.
+            <PolicyHolders path={path} /> Tokens with this policy keep its name but immediately lose the permissions
+            that it grants, and are no longer denied what it denies. This cannot be undone.
           </ConfirmButton>
         )}
       </header>

@@ -6,17 +6,28 @@ import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { ActionForm, SelectField, TextField } from '../components/forms.tsx';
 import { MaskedValue } from '../components/masked-value.tsx';
-import { EmptyState, LoadingIndicator } from '../components/notices.tsx';
+import { ApiErrorNotice, LoadingIndicator, NoItems } from '../components/notices.tsx';
+import { OnlyCopyDialog } from '../components/only-copy-dialog.tsx';
 
 const path = 'identity/mfa/method/totp';
 
 /** Enrolls the user's entity in a TOTP method for login MFA. */
 export function TwoFactorPage(): JSX.Element {
   const [secret, setSecret] = useState<JsonObject>();
+  const [isEnrolled, setEnrolled] = useState(false);
+  const finish = (): void => {
+    setSecret(undefined);
+    setEnrolled(true);
+  };
   return (
     <>
       <h1>Two-factor login</h1>
-      {secret === undefined ? <EnrollmentForm onGenerated={setSecret} /> : <GeneratedSecret secret={secret} />}
+      {isEnrolled ? (
+        <p role="status">You are enrolled. Your authenticator app shows the codes for your logins.</p>
+      ) : (
+        <EnrollmentForm onGenerated={setSecret} />
+      )}
+      {secret === undefined ? null : <GeneratedSecret secret={secret} onClose={finish} />}
     </>
   );
 }
@@ -44,12 +55,14 @@ function EnrollmentForm({ onGenerated }: { readonly onGenerated: (secret: JsonOb
   if (methods.kind === 'loading') return <LoadingIndicator resource="methods" />;
   if (methods.kind === 'failed' && methods.error.status === 404)
     return (
-      <EmptyState title="No MFA method is configured">
+      <NoItems noun="MFA methods" reason="none">
         <p>
           An administrator can create one at <code>{path}</code>.
         </p>
-      </EmptyState>
+      </NoItems>
     );
+  if (methods.kind === 'failed' && methods.error.status !== 403)
+    return <ApiErrorNotice error={methods.error} resource="the MFA methods" />;
   return (
     <ActionForm submitLabel="Show QR code" onSubmit={generate}>
       <p>Have your authenticator app ready. The QR code is shown only once.</p>
@@ -69,14 +82,18 @@ function listChoices(methods: JsonObject): readonly { readonly value: string; re
   });
 }
 
-function GeneratedSecret({ secret }: { readonly secret: JsonObject }): JSX.Element {
+function GeneratedSecret({
+  secret,
+  onClose,
+}: {
+  readonly secret: JsonObject;
+  readonly onClose: () => void;
+}): JSX.Element {
   const barcode = asString(secret['barcode']);
   const url = asString(secret['url']);
   return (
-    <>
-      <p role="status">
-        Add this account to your authenticator app before you leave the page. It cannot be shown again.
-      </p>
+    <OnlyCopyDialog title="Set up your authenticator app" fileName="two-factor.txt" text={url} onClose={onClose}>
+      <p>Add this account to your authenticator app now. It cannot be shown again.</p>
       {barcode === '' ? null : (
         <img src={`data:image/png;base64,${barcode}`} alt="QR code for your authenticator app" />
       )}
@@ -86,6 +103,6 @@ function GeneratedSecret({ secret }: { readonly secret: JsonObject }): JSX.Eleme
       <p>
         Setup URL: <MaskedValue name="setup URL" text={url} />
       </p>
-    </>
+    </OnlyCopyDialog>
   );
 }

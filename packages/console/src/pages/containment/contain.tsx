@@ -8,8 +8,9 @@ import { formatCount } from '../../components/count.ts';
 import { ActionForm, SelectField, TextField } from '../../components/forms.tsx';
 import { Breadcrumbs } from '../../components/navigation.tsx';
 import { buildLink, navigate } from '../../router.ts';
-import { containmentBreadcrumbs } from './containments.tsx';
+import { containmentBreadcrumbs, formatPrincipal } from './containments.tsx';
 import { CredentialTable, ExposedLists, formatCredentialCounts, Limits } from './lists.tsx';
+import { useFieldDraft } from '../../forms/use-field-draft.ts';
 
 const situations = [
   { value: 'theft', label: 'Stolen or leaked: end everything that derives from it' },
@@ -25,18 +26,23 @@ interface DryRun {
 /** Page that contains a principal after a dry run. What the user enters may be a token, and never reaches the URL. */
 export function ContainPage({ principal }: { readonly principal: string }): JSX.Element {
   const { request } = useSession();
-  const [situation, setSituation] = useState('theft');
+  const draft = useFieldDraft(`contain ${principal}`);
+  const situation = draft.choice('situation', 'theft').value;
   // A dry run is shown only for the input that it evaluated.
   const [editCount, setEditCount] = useState(0);
   const [dryRun, setDryRun] = useState<DryRun & { readonly editCount: number }>();
-  const onInput = (): void => setEditCount((count) => count + 1);
+  const cancel = (): void => {
+    draft.release();
+    navigate(buildLink('access', ['containments']));
+  };
   return (
     <>
       <Breadcrumbs links={containmentBreadcrumbs} current="New" />
       <h1>Contain or offboard</h1>
-      <div class="generated">
+      <div class="generated" onInput={() => setEditCount((count) => count + 1)}>
         <ActionForm
           submitLabel="Dry run"
+          onCancel={cancel}
           onSubmit={async (field) => {
             const since =
               situation === 'theft' ? {} : { since: situation === 'offboard' ? '0s' : field('since').trim() };
@@ -47,56 +53,55 @@ export function ContainPage({ principal }: { readonly principal: string }): JSX.
           <TextField
             name="principal"
             label="Principal or credential"
-            value={principal}
+            {...draft.text('principal', principal)}
             hint="An entity, login name, SPIFFE ID, token, accessor, database user or serial number"
-            onInput={onInput}
             isMono
             required
           />
           <SelectField
             name="situation"
             label="Situation"
-            value={situation}
             choices={situations}
-            onChange={(value) => {
-              setSituation(value);
-              onInput();
-            }}
+            {...draft.choice('situation', 'theft')}
           />
           {situation === 'since' ? (
             <TextField
               name="since"
               label="Time since the compromise"
               hint="For example, 7d. Do not use this for a stolen host, whose files hold older keys"
-              onInput={onInput}
+              {...draft.text('since')}
               required
             />
           ) : null}
-          <TextField name="reason" label="Reason" hint="Kept in the incident record" onInput={onInput} />
+          <TextField name="reason" label="Reason" hint="Kept in the incident record" {...draft.text('reason')} />
         </ActionForm>
       </div>
-      {dryRun?.editCount === editCount ? <Preview {...dryRun} /> : null}
+      {dryRun?.editCount === editCount ? <Preview {...dryRun} onContained={draft.release} /> : null}
     </>
   );
 }
 
-function Preview({ body, preview }: DryRun): JSX.Element {
-  const { kind, name, entity_id: entityId, entity_name: entityName } = preview.principal;
+interface PreviewProps extends DryRun {
+  readonly onContained: () => void;
+}
+
+function Preview({ body, preview, onContained }: PreviewProps): JSX.Element {
+  const { kind, entity_id: entityId, holder_name: holder } = preview.principal;
   const sparesHolder = entityId !== '' && ['token', 'secret-id', 'certificate'].includes(kind);
   return (
     <>
       <section class="panel path" aria-label="Dry run">
         <h2>
-          Dry run for <span class="mono">{name}</span>
+          Dry run for <span class="mono">{formatPrincipal(preview.principal)}</span>
         </h2>
         <p role="status">Nothing has changed yet. {describeEffect(preview)}</p>
         {sparesHolder ? (
           <p>
             Its holder keeps its other credentials.{' '}
-            <a href={buildLink('access', ['contain', entityId])}>Contain {entityName} instead</a>
+            <a href={buildLink('access', ['contain', entityId])}>Contain {holder} instead</a>
           </p>
         ) : null}
-        <ContainButton body={body} preview={preview} />
+        <ContainButton body={body} preview={preview} onContained={onContained} />
       </section>
       <Limits lists={preview} />
       <CredentialTable title="To revoke" list={preview.ending} />
@@ -120,7 +125,7 @@ function describeEffect({
   ].join(' ');
 }
 
-function ContainButton({ body, preview }: DryRun): JSX.Element {
+function ContainButton({ body, preview, onContained }: PreviewProps): JSX.Element {
   const { request } = useSession();
   const [isOpen, setOpen] = useState(false);
   const label = body.since === '0s' ? 'Offboard' : 'Contain';
@@ -131,6 +136,7 @@ function ContainButton({ body, preview }: DryRun): JSX.Element {
       : undefined;
   const contain = async (): Promise<void> => {
     const { containment } = await callContainment(request, 'contain', { ...body, force: preview.blocks_caller });
+    onContained();
     navigate(buildLink('access', ['containment', containment.id]));
   };
   return (
@@ -141,7 +147,7 @@ function ContainButton({ body, preview }: DryRun): JSX.Element {
       {isOpen ? (
         <ConfirmDialog
           label={label}
-          question={`${label} ${preview.principal.name}?`}
+          question={`${label} ${formatPrincipal(preview.principal)}?`}
           {...(confirmation && { confirmation })}
           onConfirm={contain}
           onClose={() => setOpen(false)}

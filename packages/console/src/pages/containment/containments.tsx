@@ -1,5 +1,5 @@
 import type { ObjectReference } from '@lockstep/reports/access-reports';
-import type { Containment } from '@lockstep/reports/containment-reports';
+import type { ContainedPrincipal, Containment } from '@lockstep/reports/containment-reports';
 import type { JSX } from 'preact';
 import { listContainments } from '../../api/containment.ts';
 import { normalizeNamespace } from '../../api/namespace-path.ts';
@@ -19,13 +19,21 @@ export const containmentBreadcrumbs: readonly Link[] = [
 
 export const stateLabels = { ending: 'Blocked, and still revoking', contained: 'Blocked', released: 'Released' };
 
+const pollIntervalMs = 10_000;
+
+/** Names a principal for a person. A credential keeps its own name, because its holder is not contained. */
+export function formatPrincipal({ kind, name, holder_name: holder }: ContainedPrincipal): string {
+  if (holder === '') return name;
+  return kind === 'entity' ? holder : `${name} of ${holder}`;
+}
+
 const columns: Columns<Containment> = {
-  Principal: ({ id, name, reason }) => (
+  Principal: (containment) => (
     <>
-      <a class="mono" href={buildLink('access', ['containment', id])}>
-        {name}
+      <a class="mono" href={buildLink('access', ['containment', containment.id])}>
+        {formatPrincipal(containment)}
       </a>
-      <p class="muted">{reason}</p>
+      <p class="muted">{containment.reason}</p>
     </>
   ),
   State: ({ state }) => <span class={state === 'ending' ? 'caution' : undefined}>{stateLabels[state]}</span>,
@@ -38,7 +46,7 @@ const columns: Columns<Containment> = {
 
 export function ContainmentsPage(): JSX.Element {
   const { request } = useSession();
-  const [query] = useQuery('containments', (signal) => listContainments(request, signal));
+  const [query] = useQuery('containments', (signal) => listContainments(request, signal), pollIntervalMs);
   return (
     <>
       <Breadcrumbs links={containmentBreadcrumbs.slice(0, 1)} current="Containments" />
@@ -46,7 +54,7 @@ export function ContainmentsPage(): JSX.Element {
         <h1>Containments</h1>
         <ContainLink principal="" />
       </header>
-      <QueryResult query={query} resource="the containments">
+      <QueryResult query={query} resource="the containments" showsCheckTime>
         {(items) => (
           <PagedTable
             title="In this namespace"
@@ -75,7 +83,9 @@ export function ContainmentAction(object: ObjectReference): JSX.Element | null {
   const { kind, path, namespace } = object;
   const session = useSession();
   const isLocal = normalizeNamespace(namespace) === session.namespace;
-  const isContainable = kind === 'entity' || kind === 'token' || kind === 'secret-id';
+  // A user has no entity before her first login.
+  const isUser = kind === 'role' && /^auth\/.+\/users\/[^/]+$/.test(path);
+  const isContainable = isUser || kind === 'entity' || kind === 'token' || kind === 'secret-id';
   const isListed = isLocal && (isContainable || kind === 'role') && session.permissions.can('sys/containment', 'sudo');
   const [query] = useQuery(path, async (signal) => (isListed ? await listContainments(session.request, signal) : []));
   if (query.kind === 'loading') return null;

@@ -13,7 +13,7 @@ import { QueryResult } from '../../components/query-result.tsx';
 import { Warnings } from '../../components/response-fields.tsx';
 import { formatLocalTime } from '../../components/time.tsx';
 import { getEntityPath, PrincipalLink } from '../../reports/links.tsx';
-import { containmentBreadcrumbs, stateLabels } from './containments.tsx';
+import { containmentBreadcrumbs, formatPrincipal, stateLabels } from './containments.tsx';
 import { CredentialTable, ExposedLists, formatCredentialCounts, Limits } from './lists.tsx';
 import { ActionButton } from '../../components/action.tsx';
 import { CheckTime } from '../../components/check-time.tsx';
@@ -64,7 +64,8 @@ interface HeaderProps {
 
 function Header({ status: { containment, replace, logins }, onChange }: HeaderProps): JSX.Element {
   const { request, permissions } = useSession();
-  const { id: principal, name, state } = containment;
+  const { id: principal, state } = containment;
+  const name = formatPrincipal(containment);
   const [outcomes, setOutcomes] = useState<readonly string[]>([]);
   const rotate = async (): Promise<void> => {
     setOutcomes(await rotateAccounts(request, principal));
@@ -148,7 +149,8 @@ function History(containment: Containment): JSX.Element {
       )}
       {entityId === '' ? null : (
         <span>
-          Entity <PrincipalLink path={getEntityPath(entityId)} name={containment.entity_name} />
+          Entity{' '}
+          <PrincipalLink path={getEntityPath(entityId)} name={containment.holder_name || containment.entity_name} />
         </span>
       )}
     </p>

@@ -15,6 +15,7 @@ import { buildLink } from '../../router.ts';
 import { IssueCertificateDialog } from '../issue-certificate.tsx';
 import { advance, Guide, initialProgress, MountStep, type Progress, ResourceStep } from './steps.tsx';
 import type { Precondition, SeenState } from '../../api/precondition.ts';
+import { isEmptyValue } from '../../forms/draft.ts';
 
 const rootTtl = '87600h';
 const intermediateTtl = '43800h';
@@ -40,6 +41,7 @@ export function CaGuide({ path }: { readonly path: string }): JSX.Element {
             name="web"
             isNew
             presets={rolePresets}
+            validate={requireAllowedNames}
             onSaved={({ entry }) => setProgress(advance(progress, entry))}
           />
         </>
@@ -61,6 +63,15 @@ export function CaGuide({ path }: { readonly path: string }): JSX.Element {
       {isIssuing ? <IssueCertificateDialog mount={mount} onClose={() => setIssuing(false)} /> : null}
     </Guide>
   );
+}
+
+/** Refuses a role that would reject every request, so that the guide does not end with a CA that cannot be used. */
+function requireAllowedNames(role: JsonObject): void {
+  if (role['allow_any_name'] === true || !isEmptyValue(role['allowed_uri_sans'])) return;
+  if (isEmptyValue(role['allowed_domains']))
+    throw new Error('Enter an allowed domain, such as example.com. Without one, the role can issue for no domain.');
+  if (!['allow_subdomains', 'allow_bare_domains', 'allow_glob_domains'].some((name) => role[name] === true))
+    throw new Error('Allow subdomains, bare domains or glob domains. Otherwise no name matches an allowed domain.');
 }
 
 /** Fields that control the response or select an existing key. The guide generates a key and shows no response. */

@@ -103,12 +103,13 @@ interface ResourceStepProps {
   /** The resource is edited if it exists. Otherwise this is the suggested name. */
   readonly name: string;
   readonly presets?: Draft;
+  readonly validate?: (changes: JsonObject) => void;
   readonly onSaved: (saved: SavedResource) => void;
   /** If true, an existing resource of this name is left alone, and the form creates another one. */
   readonly isNew: boolean;
 }
 
-export function ResourceStep({ mount, path, name, presets, isNew, onSaved }: ResourceStepProps): JSX.Element {
+export function ResourceStep({ mount, path, name, presets, validate, isNew, onSaved }: ResourceStepProps): JSX.Element {
   const { request } = useSession();
   const [query] = useQuery(`${mount} ${path} ${name} ${isNew}`, async (signal) => {
     const type = listResourceTypes(await readMountDocument(request, mount, signal)).find((item) => item.path === path);
@@ -125,6 +126,7 @@ export function ResourceStep({ mount, path, name, presets, isNew, onSaved }: Res
           key={JSON.stringify([path, presets])}
           {...found}
           presets={presets}
+          validate={validate}
           submitLabel="Continue"
           onSaved={onSaved}
         />

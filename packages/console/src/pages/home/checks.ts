@@ -63,7 +63,7 @@ export const checks: readonly Check[] = [
   },
   {
     title: 'Locked users',
-    href: buildLink('access'),
+    href: buildLink('access', ['locked']),
     isAllowed: ({ can }) => can('sys/locked-users', 'read'),
     run: checkLockedUsers,
   },

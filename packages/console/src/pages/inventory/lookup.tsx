@@ -1,12 +1,11 @@
-import type { ObjectReference } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
 import { canReadReport, readReport } from '../../api/access-reports.ts';
 import { normalizeNamespace } from '../../api/namespace-path.ts';
 import { useSession } from '../../api/session.ts';
-import { ActionForm, TextField } from '../../components/forms.tsx';
+import { TextField } from '../../components/forms.tsx';
 import { PrincipalLink } from '../../reports/links.tsx';
 import { buildLink, selectNamespace } from '../../router.ts';
+import { QuestionForm } from '../../components/question-form.tsx';
 
 /**
  * Form that leads from any name to its report. The name may be a token, so the URL gets only the path that it resolves
@@ -14,21 +13,25 @@ import { buildLink, selectNamespace } from '../../router.ts';
  */
 export function AccessLookup(): JSX.Element | null {
   const { request, permissions } = useSession();
-  const [found, setFound] = useState<{ readonly holder: ObjectReference; readonly host: ObjectReference }>();
   if (!canReadReport(permissions, 'lookup')) return null;
   return (
     <section class="panel">
       <h2>Review access</h2>
-      <ActionForm
+      <QuestionForm
         submitLabel="Look up"
-        onSubmit={async (field) => {
-          setFound(undefined);
+        onAsk={async (field) => {
           const report = await readReport(request, 'lookup', { name: field('name').trim(), limit: 1 });
           // The holder's page covers all of its hosts.
           if (report.kind === 'principal' && report.credential_host !== null)
-            return setFound({ holder: report.principal, host: report.credential_host });
+            return (
+              <p role="status">
+                The credential belongs to <PrincipalLink {...report.principal} />, and derives from the host{' '}
+                <PrincipalLink {...report.credential_host} />.
+              </p>
+            );
           const { namespace, path } = report.kind === 'path' ? report : report.principal;
           selectNamespace(normalizeNamespace(namespace), buildLink('access', [report.kind, path]));
+          return null;
         }}
       >
         <TextField
@@ -38,13 +41,7 @@ export function AccessLookup(): JSX.Element | null {
           isMono
           required
         />
-      </ActionForm>
-      {found === undefined ? null : (
-        <p role="status">
-          The credential belongs to <PrincipalLink {...found.holder} />, and derives from the host{' '}
-          <PrincipalLink {...found.host} />.
-        </p>
-      )}
+      </QuestionForm>
     </section>
   );
 }

@@ -12,7 +12,7 @@ import {
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { Breadcrumbs, type Link, LinkList } from '../../components/navigation.tsx';
-import { EmptyState } from '../../components/notices.tsx';
+import { NoItems } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { declareMount } from '../../forms/cluster-file.ts';
 import { GeneratedForm } from '../../forms/generated-form.tsx';
@@ -40,7 +40,7 @@ export function MountList({ mountClass }: { readonly mountClass: MountClass }): 
     <QueryResult query={mounts} resource={resource}>
       {(found) =>
         found.length === 0 ? (
-          <EmptyState title={`No accessible ${resource}`} />
+          <NoItems noun={`accessible ${resource}`} reason="none" />
         ) : (
           <LinkList
             rows={found.map(({ path, type, settings }) => ({

@@ -65,6 +65,7 @@ function PickerDialog({ onClose }: { readonly onClose: () => void }): JSX.Elemen
             </li>
           ))}
         </ul>
+        {children.kind === 'failed' ? <small>The namespaces below this one could not be listed.</small> : null}
         {matching.length > listedMax ? <small>And {(matching.length - listedMax).toLocaleString()} more.</small> : null}
       </ActionForm>
     </Dialog>

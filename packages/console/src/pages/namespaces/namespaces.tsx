@@ -4,7 +4,7 @@ import { formatNamespace } from '../../api/namespace-path.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { Breadcrumbs, LinkList } from '../../components/navigation.tsx';
-import { EmptyState } from '../../components/notices.tsx';
+import { NoItems } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { GeneratedForm } from '../../forms/generated-form.tsx';
 import { listEntries } from '../../forms/resources.ts';
@@ -35,7 +35,7 @@ function NamespaceList(): JSX.Element {
       <QueryResult query={entries} resource="the namespaces">
         {(found) =>
           found.length === 0 ? (
-            <EmptyState title={`No namespaces in ${formatNamespace(namespace)}`} />
+            <NoItems noun={`namespaces in ${formatNamespace(namespace)}`} reason="none" />
           ) : (
             <LinkList
               rows={found.map(({ key, info }) => ({

@@ -1,5 +1,4 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
 import { decodeBase64Text, encodeBase64 } from '../../api/base64.ts';
 import { asString, type JsonObject } from '../../api/fields.ts';
 import { listMounts } from '../../api/mounts.ts';
@@ -7,13 +6,14 @@ import { encodePath, hasStatus, type Requester } from '../../api/request.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { SelectField, TextAreaField, TextField } from '../../components/forms.tsx';
-import { EmptyState } from '../../components/notices.tsx';
+import { NoItems } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { ResponseFields } from '../../components/response-fields.tsx';
 import { listEntries } from '../../forms/resources.ts';
 import { buildLink } from '../../router.ts';
 import { IfAllowed } from '../../components/if-allowed.tsx';
 import { QuestionForm } from '../../components/question-form.tsx';
+import { useFieldDraft } from '../../forms/use-field-draft.ts';
 
 interface TransitOperation {
   readonly label: string;
@@ -55,13 +55,13 @@ export function TransitTool(): JSX.Element {
     <QueryResult query={keys} resource="the transit keys">
       {(found) =>
         found?.length === 0 ? (
-          <EmptyState title="No accessible transit keys">
+          <NoItems noun="accessible transit keys" reason="none">
             <IfAllowed path="sys/mounts/">
               <p>
                 Create one in a transit mount under <a href={buildLink('engines')}>Engines</a>.
               </p>
             </IfAllowed>
-          </EmptyState>
+          </NoItems>
         ) : (
           <TransitForm keys={found} />
         )
@@ -72,7 +72,9 @@ export function TransitTool(): JSX.Element {
 
 function TransitForm({ keys }: { readonly keys: readonly string[] | undefined }): JSX.Element {
   const { request } = useSession();
-  const [operation, setOperation] = useState(encrypt);
+  const draft = useFieldDraft('transit');
+  const operation = operations.find(({ path }) => path === draft.choice('operation').value) ?? encrypt;
+  const base64 = draft.choice('base64');
   const submit = async (field: (name: string) => string): Promise<JSX.Element> => {
     const path = field('key')
       .trim()
@@ -82,33 +84,57 @@ function TransitForm({ keys }: { readonly keys: readonly string[] | undefined })
       precondition: { exempt: 'query' },
       body: buildBody(operation, field),
     });
+    draft.release();
     return <TransitResult data={data} />;
   };
   return (
     <QuestionForm class="generated" submitLabel={operation.label} onAsk={submit}>
       <div class="side-by-side">
         {keys === undefined ? (
-          <TextField name="key" label="Key" hint="MOUNT/NAME" isMono required />
+          <TextField name="key" label="Key" hint="MOUNT/NAME" isMono required {...draft.text('key')} />
         ) : (
-          <SelectField name="key" label="Key" choices={keys.map((key) => ({ value: key, label: key }))} />
+          <SelectField
+            name="key"
+            label="Key"
+            choices={keys.map((key) => ({ value: key, label: key }))}
+            {...draft.choice('key')}
+          />
         )}
         <SelectField
           name="operation"
           label="Operation"
           choices={operations.map(({ path, label }) => ({ value: path, label }))}
-          onChange={(value) => setOperation(operations.find(({ path }) => path === value) ?? encrypt)}
+          {...draft.choice('operation')}
         />
       </div>
-      <TextAreaField key={operation.input} name="text" label={inputLabels[operation.input]} />
+      <TextAreaField
+        key={operation.input}
+        name="text"
+        label={inputLabels[operation.input]}
+        {...draft.text(operation.input)}
+      />
       {operation.input === 'ciphertext' ? null : (
         <label class="option">
-          <input type="checkbox" name="base64" />
+          <input
+            type="checkbox"
+            name="base64"
+            checked={base64.value !== ''}
+            onInput={(event) => base64.onChange(event.currentTarget.checked ? 'on' : '')}
+          />
           Already encoded in base64
         </label>
       )}
-      {operation.path === 'verify' ? <TextField name="signature" label="Signature" isMono required /> : null}
+      {operation.path === 'verify' ? (
+        <TextField name="signature" label="Signature" isMono required {...draft.text('signature')} />
+      ) : null}
       {operation.path === 'hmac' ? null : (
-        <TextField name="context" label="Context" hint="As text; only for derived keys" isMono />
+        <TextField
+          name="context"
+          label="Context"
+          hint="As text; only for derived keys"
+          isMono
+          {...draft.text('context')}
+        />
       )}
     </QuestionForm>
   );

@@ -4,40 +4,47 @@ import { useState } from 'preact/hooks';
 import { asString, type JsonObject } from '../../api/fields.ts';
 import { formatValue } from '../../api/kv.ts';
 import { useSession } from '../../api/session.ts';
-import { ActionForm, SelectField, TextAreaField, TextField } from '../../components/forms.tsx';
+import { SelectField, TextAreaField, TextField } from '../../components/forms.tsx';
 import { MaskedValue } from '../../components/masked-value.tsx';
 import { ResponseFields } from '../../components/response-fields.tsx';
+import { OnlyCopyDialog } from '../../components/only-copy-dialog.tsx';
+import { QuestionForm } from '../../components/question-form.tsx';
+import { useFieldDraft } from '../../forms/use-field-draft.ts';
 
 /** Wraps a secret in a single-use token. */
 export function WrapTool(): JSX.Element {
   const { request } = useSession();
-  const [wrapInfo, setWrapInfo] = useState<JsonObject>();
-  const wrap = async (field: (name: string) => string): Promise<void> => {
-    setWrapInfo(undefined);
-    const body = toWrappedData(field('data'));
-    setWrapInfo(
-      (
-        await request('sys/wrapping/wrap', {
-          method: 'POST',
-          precondition: { exempt: 'issuance' },
-          body,
-          wrapTtl: field('ttl').trim(),
-        })
-      ).wrapInfo,
-    );
+  const draft = useFieldDraft('wrap');
+  const wrap = async (field: (name: string) => string): Promise<JSX.Element> => {
+    const { wrapInfo = {} } = await request('sys/wrapping/wrap', {
+      method: 'POST',
+      precondition: { exempt: 'issuance' },
+      body: toWrappedData(field('data')),
+      wrapTtl: field('ttl').trim(),
+    });
+    draft.release();
+    return <WrappingFields data={wrapInfo} />;
   };
   return (
     <>
       <p>Share a secret through a token that can be unwrapped once.</p>
-      <div class="generated">
-        <ActionForm submitLabel="Wrap" onSubmit={wrap}>
-          <TextAreaField name="data" label="Secret" hint="Text, or a JSON object" required />
-          <TextField name="ttl" label="TTL" value="30m" hint="The token expires after this time" isMono required />
-        </ActionForm>
-      </div>
-      {wrapInfo === undefined ? null : <ResponseFields data={wrapInfo} isMasked={(name) => name === 'token'} />}
+      <QuestionForm class="generated" submitLabel="Wrap" onAsk={wrap}>
+        <TextAreaField name="data" label="Secret" hint="Text, or a JSON object" required {...draft.text('data')} />
+        <TextField
+          name="ttl"
+          label="TTL"
+          hint="The token expires after this time"
+          isMono
+          required
+          {...draft.text('ttl', '30m')}
+        />
+      </QuestionForm>
     </>
   );
+}
+
+function WrappingFields({ data }: { readonly data: JsonObject }): JSX.Element {
+  return <ResponseFields data={data} isMasked={(name) => name === 'token'} />;
 }
 
 function toWrappedData(text: string): JsonObject {
@@ -60,32 +67,37 @@ export function UnwrapTool(): JSX.Element {
   const { request } = useSession();
   const [operation, setOperation] = useState('lookup');
   const [result, setResult] = useState<{ readonly operation: string; readonly data: JsonObject }>();
-  const submit = async (field: (name: string) => string): Promise<void> => {
+  const submit = async (field: (name: string) => string): Promise<JSX.Element | null> => {
     const body = { token: field('token').trim() };
-    // The previous result stays if this fails, because an unwrapped secret cannot be read again.
     const { data, auth, wrapInfo } = await request(`sys/wrapping/${operation}`, {
       method: 'POST',
-      precondition: { exempt: 'unique-id' },
+      precondition: { exempt: operation === 'lookup' ? 'query' : 'unique-id' },
       body,
     });
+    if (operation === 'lookup') return <WrappingFields data={data} />;
     setResult({ operation, data: { ...data, ...auth, ...wrapInfo } });
+    return null;
   };
   return (
     <>
       <p>Look up a token to check its origin without using it. Unwrapping and rewrapping use it up.</p>
-      <div class="generated">
-        <ActionForm
-          submitLabel={asString(operations.find(({ value }) => value === operation)?.label)}
-          onSubmit={submit}
+      <QuestionForm
+        class="generated"
+        submitLabel={asString(operations.find(({ value }) => value === operation)?.label)}
+        onAsk={submit}
+      >
+        <TextField name="token" label="Wrapping token" type="password" isMono required />
+        <SelectField name="operation" label="Operation" choices={operations} onChange={setOperation} />
+      </QuestionForm>
+      {result === undefined ? null : (
+        <OnlyCopyDialog
+          title={result.operation === 'unwrap' ? 'Unwrapped secret' : 'New wrapping token'}
+          fileName={`${result.operation}ped.json`}
+          text={JSON.stringify(result.data, undefined, 2)}
+          onClose={() => setResult(undefined)}
         >
-          <TextField name="token" label="Wrapping token" type="password" isMono required />
-          <SelectField name="operation" label="Operation" choices={operations} onChange={setOperation} />
-        </ActionForm>
-      </div>
-      {result === undefined ? null : result.operation === 'unwrap' ? (
-        <SecretFields data={result.data} />
-      ) : (
-        <ResponseFields data={result.data} isMasked={(name) => name === 'token'} />
+          {result.operation === 'unwrap' ? <SecretFields data={result.data} /> : <WrappingFields data={result.data} />}
+        </OnlyCopyDialog>
       )}
     </>
   );

@@ -1,0 +1,170 @@
+// Tests that an administrator can finish her jobs in the browser, and that their pages name the people involved.
+import { expect } from 'vitest';
+import type { TestNode } from '../support/cluster/test-node.ts';
+import { getAt } from '../support/get-at.ts';
+import { closeOnlyCopy, logInWithPassword, logOut } from './browser.ts';
+import { findButton, logInAs, open, setUpTwoUsers } from './two-users.ts';
+
+const password = 'made-up';
+const appRules = `path "kv2/*" { capabilities = ["list"] }
+path "kv2/data/team/*" { capabilities = ["read"] }`;
+
+const browserTest = setUpTwoUsers(async (node) => {
+  await node.data('POST', 'sys/auth/userpass', { type: 'userpass' });
+  await node.data('POST', 'sys/policies/acl/app', { policy: appRules });
+  for (const name of ['carol', 'dan', 'erin'])
+    await node.data('POST', `auth/userpass/users/${name}`, { password, token_policies: ['app'] });
+  await node.data('POST', 'sys/mounts/transit', { type: 'transit' });
+  await node.data('POST', 'transit/keys/app', {});
+});
+
+browserTest('names and unlocks the locked user that the home page reports', async ({ page, node }) => {
+  const logIn = async (password: string): Promise<number> =>
+    (await node.call('POST', 'auth/userpass/login/carol', { body: { password } })).status;
+  for (let count = 0; count < 5; count++) await logIn('wrong');
+  expect(await logIn(password)).not.toBe(200);
+  await page.reload();
+  await page.getByRole('link', { name: 'Locked users' }).click();
+  await findButton(page, 'Unlock carol').click();
+  await findButton(page.getByRole('dialog', { name: /^Unlock carol at .*userpass/ }), 'Unlock').click();
+  await page.getByText('No user is locked out.').waitFor();
+  expect(await logIn(password)).toBe(200);
+});
+
+browserTest('offboards a user who has never logged in', async ({ page, node }) => {
+  await open(page, '#/access/method/userpass/users/dan');
+  await page.getByRole('link', { name: 'Access report' }).click();
+  await page.getByRole('link', { name: 'Contain or offboard' }).click();
+  await page.getByLabel('Situation').selectOption('offboard');
+  await findButton(page, 'Dry run').click();
+  await findButton(page, 'Offboard').click();
+  await findButton(page.getByRole('dialog'), 'Offboard').click();
+  expect(await page.getByText(/^Contained .* by /).innerText()).toContain('ada');
+  expect((await node.call('POST', 'auth/userpass/login/dan', { body: { password } })).status).not.toBe(200);
+  expect(await findButton(page, 'Return to unfinished input').count()).toBe(0);
+});
+
+browserTest('names a contained person instead of her generated entity', async ({ page, node }) => {
+  await node.call('POST', 'auth/userpass/login/erin', { body: { password } });
+  await node.data('POST', 'sys/containment/contain', { principal: 'erin' });
+  await open(page, '#/access/containments');
+  await page.getByRole('link', { name: 'erin' }).click();
+  await page.getByRole('heading', { name: 'erin', level: 1 }).waitFor();
+  expect(await page.locator('main .notes').first().innerText()).not.toMatch(/entity_|[0-9a-f]{8}/);
+});
+
+browserTest('checks the capabilities on a KV path as the CLI spells it', async ({ page, node }) => {
+  const { accessor } = await createAppToken(node);
+  await open(page, '#/access');
+  await page.getByLabel('Accessor of another token').fill(accessor);
+  for (const [path, answer] of [
+    [' /kv2/team/app ', 'kv2/data/team/app This token can read.'],
+    ['kv2/data/team/app', 'kv2/data/team/app This token can read.'],
+    ['kv2/team/', 'kv2/metadata/team/ This token can list.'],
+    ['sys/mounts', 'sys/mounts This token has no access.'],
+  ] as const) {
+    await page.getByLabel('Path', { exact: true }).fill(path);
+    await findButton(page, 'Check').click();
+    expect((await page.locator('.verdict').textContent())?.trim()).toBe(answer);
+  }
+});
+
+browserTest('says which matching rule decided a denial', async ({ page, node }) => {
+  const { token } = await createAppToken(node);
+  const denied = await node.call('DELETE', 'kv2/data/team/app', { token });
+  await open(page, `#/access/why?id=${/policy explain ([^\s"\\]+)/.exec(denied.text)?.[1]}`);
+  await findButton(page, 'Explain').click();
+  expect(await page.getByRole('row', { name: 'kv2/data/team/*' }).innerText()).toMatch(/app[^]*read\s+Decides/);
+  expect(await page.getByRole('row', { name: 'kv2/*' }).innerText()).toContain('a more specific rule decides');
+});
+
+browserTest('names the holders of a policy before its deletion, although they never used it', async ({ page }) => {
+  await open(page, '#/access/policy/app');
+  await findButton(page, 'Delete').click();
+  expect(await page.getByText('It is held by').innerText()).toContain('userpass user carol');
+});
+
+browserTest('finishes the CA guide only with a role that can issue', async ({ page, node }) => {
+  await open(page, '#/setup/ca');
+  await findButton(page, 'Continue').click();
+  await page.getByLabel('Common name').fill('Root');
+  await findButton(page, 'Continue').click();
+  await page.getByLabel('Allowed domains', { exact: true }).waitFor();
+  await findButton(page, 'Continue').click();
+  await page.getByRole('alert').getByText('Enter an allowed domain').waitFor();
+  expect((await node.call('GET', 'pki/roles/web')).status).toBe(404);
+  await page.getByLabel('Allowed domains', { exact: true }).fill('example.com');
+  await findButton(page, 'Continue').click();
+  await page.getByText('The CA is ready').waitFor();
+  expect(await node.data('POST', 'pki/issue/web', { common_name: 'a.example.com' })).toHaveProperty('certificate');
+});
+
+browserTest('asks before the Back button closes an unwrapped secret', async ({ page }) => {
+  await open(page, '#/tools/wrap');
+  await page.getByLabel('Secret', { exact: true }).fill('made-up');
+  await findButton(page, 'Wrap').click();
+  await findButton(page, 'Show token').click();
+  const token = await page.locator('.fields .value').first().innerText();
+  await open(page, '#/tools/unwrap');
+  await page.getByLabel('Wrapping token').fill(token);
+  await page.getByLabel('Operation').selectOption('unwrap');
+  await findButton(page, 'Unwrap').click();
+  await findButton(page, 'Show value').click();
+  await page.evaluate('history.back()');
+  await page.getByText('This is the only copy').waitFor();
+  expect(await page.getByRole('dialog').innerText()).toContain('made-up');
+  expect(page.url()).toContain('#/tools/unwrap');
+  await closeOnlyCopy(page);
+  await page.evaluate('history.back()');
+  await findButton(page, 'Wrap').waitFor();
+});
+
+browserTest('keeps the input of a tool with its choices until it is sent', async ({ page }) => {
+  await open(page, '#/tools/transit');
+  await page.getByLabel('Operation').selectOption('hmac');
+  await page.getByLabel('Input', { exact: true }).fill('YQ==');
+  await page.getByLabel('Already encoded').check();
+  await open(page, '#/access');
+  await findButton(page, 'Return to unfinished input').click();
+  expect(await page.getByLabel('Input', { exact: true }).inputValue()).toBe('YQ==');
+  expect(await page.getByLabel('Already encoded').isChecked()).toBe(true);
+  await findButton(page, 'Compute an HMAC').click();
+  await page.getByText('vault:v1:').waitFor();
+  await open(page, '#/access');
+  await page.getByText('Token capabilities').waitFor();
+  expect(await findButton(page, 'Return to unfinished input').count()).toBe(0);
+});
+
+browserTest('opens a request for access again with its input, unless it was cancelled', async ({ page }) => {
+  const groups = [{ name: 'oncall', max_ttl: 7_200, can_request: true }];
+  await page.route('**/v1/sys/access-requests?*', (route) =>
+    route.fulfill({ json: { data: { groups, requests: [], total: 0 } } }),
+  );
+  await open(page, '#/requests');
+  await findButton(page, 'Request access').click();
+  await page.getByLabel('Reason').fill('incident 7');
+  await open(page, '#/access');
+  await findButton(page, 'Return to unfinished input').click();
+  expect(await page.getByLabel('Reason').inputValue()).toBe('incident 7');
+  await findButton(page, 'Cancel').click();
+  await findButton(page, 'Request access').click();
+  expect(await page.getByLabel('Reason').inputValue()).toBe('');
+});
+
+browserTest("shows the warning of a login, and not at the next user's login", async ({ page }) => {
+  await logOut(page);
+  await page.route('**/v1/auth/userpass/login/carol', async (route) => {
+    const response = await route.fetch({ headers: { 'X-Vault-Request': 'true' } });
+    await route.fulfill({ json: { ...(await response.json()), warnings: ['made-up warning'] } });
+  });
+  await logInWithPassword(page, 'carol', password);
+  expect(await page.getByRole('region', { name: 'Warnings' }).innerText()).toContain('made-up warning');
+  await logOut(page);
+  await logInAs(page, 'bob');
+  expect(await page.getByText('made-up warning').count()).toBe(0);
+});
+
+async function createAppToken(node: TestNode): Promise<{ readonly token: string; readonly accessor: string }> {
+  const { body } = await node.call('POST', 'auth/token/create', { body: { policies: ['app'] } });
+  return { token: String(getAt(body, 'auth.client_token')), accessor: String(getAt(body, 'auth.accessor')) };
+}
