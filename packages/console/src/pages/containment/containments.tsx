@@ -20,6 +20,7 @@ export const containmentBreadcrumbs: readonly Link[] = [
 export const stateLabels = { ending: 'Blocked, and still revoking', contained: 'Blocked', released: 'Released' };
 
 const pollIntervalMs = 10_000;
+const userPathPattern = /^auth\/(.+)\/users\/([^/]+)$/;
 
 /** Names a principal for a person. A credential keeps its own name, because its holder is not contained. */
 export function formatPrincipal({ kind, name, holder_name: holder }: ContainedPrincipal): string {
@@ -84,7 +85,7 @@ export function ContainmentAction(object: ObjectReference): JSX.Element | null {
   const session = useSession();
   const isLocal = normalizeNamespace(namespace) === session.namespace;
   // A user has no entity before her first login.
-  const isUser = kind === 'role' && /^auth\/.+\/users\/[^/]+$/.test(path);
+  const isUser = kind === 'role' && userPathPattern.test(path);
   const isContainable = isUser || kind === 'entity' || kind === 'token' || kind === 'secret-id';
   const isListed = isLocal && (isContainable || kind === 'role') && session.permissions.can('sys/containment', 'sudo');
   const [query] = useQuery(path, async (signal) => (isListed ? await listContainments(session.request, signal) : []));
@@ -107,5 +108,6 @@ export function ContainmentAction(object: ObjectReference): JSX.Element | null {
  * A credential without an API path has that name as its path.
  */
 function toSelector({ name, path }: ObjectReference): string {
-  return path.startsWith('identity/') ? `entity:${name}` : path.replace(/^auth\/token\/accessors\//, 'accessor:');
+  if (path.startsWith('identity/')) return `entity:${name}`;
+  return path.replace(userPathPattern, 'login:$1/$2').replace(/^auth\/token\/accessors\//, 'accessor:');
 }

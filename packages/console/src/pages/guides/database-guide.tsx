@@ -132,7 +132,13 @@ function TestStep({ path, onBack }: { readonly path: string; readonly onBack: (s
             Get credentials
           </a>
         ) : null}
-        <button type="button" class="quiet" onClick={() => setAttempt(attempt + 1)}>
+        <button
+          type="button"
+          class="quiet"
+          data-action
+          disabled={report.kind === 'loading'}
+          onClick={() => setAttempt(attempt + 1)}
+        >
           Test again
         </button>
         <button type="button" class="quiet" onClick={() => onBack(2)}>
