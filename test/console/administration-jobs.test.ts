@@ -164,6 +164,16 @@ browserTest("shows the warning of a login, and not at the next user's login", as
   expect(await page.getByText('made-up warning').count()).toBe(0);
 });
 
+browserTest('does not say that a mount is missing if the user only lacks access to it', async ({ page }) => {
+  await logOut(page);
+  await logInWithPassword(page, 'carol', password);
+  await page.getByRole('navigation', { name: 'Sections' }).waitFor();
+  await open(page, '#/engines');
+  await page.getByText('Only the secrets engines that you have access to').waitFor();
+  await open(page, '#/engines/transit');
+  expect(await page.getByRole('alert').innerText()).toContain('no accessible mount');
+});
+
 async function createAppToken(node: TestNode): Promise<{ readonly token: string; readonly accessor: string }> {
   const { body } = await node.call('POST', 'auth/token/create', { body: { policies: ['app'] } });
   return { token: String(getAt(body, 'auth.client_token')), accessor: String(getAt(body, 'auth.accessor')) };

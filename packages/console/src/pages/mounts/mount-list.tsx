@@ -33,7 +33,8 @@ export function getMountListLink(mountClass: MountClass): Link {
 }
 
 export function MountList({ mountClass }: { readonly mountClass: MountClass }): JSX.Element {
-  const { request } = useSession();
+  const { request, permissions } = useSession();
+  const isComplete = permissions.can(mountClass === 'auth' ? 'sys/auth' : 'sys/mounts', 'read');
   const [mounts] = useQuery(mountClass, (signal) => listMounts(request, mountClass, signal));
   const resource = mountClass === 'auth' ? 'auth methods' : 'secrets engines';
   return (
@@ -42,13 +43,16 @@ export function MountList({ mountClass }: { readonly mountClass: MountClass }): 
         found.length === 0 ? (
           <NoItems noun={`accessible ${resource}`} reason="none" />
         ) : (
-          <LinkList
-            rows={found.map(({ path, type, settings }) => ({
-              name: `${path.replace(/^auth\//, '')}/`,
-              href: buildMountLink(path),
-              notes: [asString(settings['description']), type],
-            }))}
-          />
+          <>
+            <LinkList
+              rows={found.map(({ path, type, settings }) => ({
+                name: `${path.replace(/^auth\//, '')}/`,
+                href: buildMountLink(path),
+                notes: [asString(settings['description']), type],
+              }))}
+            />
+            {isComplete ? null : <p class="muted">Only the {resource} that you have access to are listed.</p>}
+          </>
         )
       }
     </QueryResult>

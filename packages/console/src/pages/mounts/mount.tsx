@@ -46,10 +46,11 @@ async function readMountContents(request: Requester, path: string, signal: Abort
     // The settings of a plugin that does not run must stay reachable, so that an operator can select another version.
     if (mount?.isPlugin === true) return { mount, types: [], failure: document.message };
     // The server describes only the mounts that the token can access, and `identity` always exists.
-    if (path !== 'identity' || document.status !== 404) throw document;
-    throw new ApiError(403, 'your policies allow nothing under identity/');
+    if (document.status !== 404) throw document;
+    if (path === 'identity') throw new ApiError(403, 'your policies allow nothing under identity/');
   }
-  if (mount === undefined && path !== 'identity') throw new ApiError(404, `no accessible mount at "${path}/"`);
+  if (document instanceof ApiError || (mount === undefined && path !== 'identity'))
+    throw new ApiError(404, `no accessible mount at "${path}/"`);
   return { mount, types: listResourceTypes(document), failure: '' };
 }
 
