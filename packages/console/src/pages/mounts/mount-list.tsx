@@ -12,7 +12,7 @@ import {
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { Breadcrumbs, type Link, LinkList } from '../../components/navigation.tsx';
-import { EmptyState } from '../../components/notices.tsx';
+import { NoItems } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { declareMount } from '../../forms/cluster-file.ts';
 import { GeneratedForm } from '../../forms/generated-form.tsx';
@@ -33,22 +33,26 @@ export function getMountListLink(mountClass: MountClass): Link {
 }
 
 export function MountList({ mountClass }: { readonly mountClass: MountClass }): JSX.Element {
-  const { request } = useSession();
+  const { request, permissions } = useSession();
+  const isComplete = permissions.can(mountClass === 'auth' ? 'sys/auth' : 'sys/mounts', 'read');
   const [mounts] = useQuery(mountClass, (signal) => listMounts(request, mountClass, signal));
   const resource = mountClass === 'auth' ? 'auth methods' : 'secrets engines';
   return (
     <QueryResult query={mounts} resource={resource}>
       {(found) =>
         found.length === 0 ? (
-          <EmptyState title={`No accessible ${resource}`} />
+          <NoItems noun={`accessible ${resource}`} reason="none" />
         ) : (
-          <LinkList
-            rows={found.map(({ path, type, settings }) => ({
-              name: `${path.replace(/^auth\//, '')}/`,
-              href: buildMountLink(path),
-              notes: [asString(settings['description']), type],
-            }))}
-          />
+          <>
+            <LinkList
+              rows={found.map(({ path, type, settings }) => ({
+                name: `${path.replace(/^auth\//, '')}/`,
+                href: buildMountLink(path),
+                notes: [asString(settings['description']), type],
+              }))}
+            />
+            {isComplete ? null : <p class="muted">Only the {resource} that you have access to are listed.</p>}
+          </>
         )
       }
     </QueryResult>
