@@ -229,7 +229,7 @@ describe('a change', () => {
       ['#/access/method/spiffe/role/payments', 'Delete', 'web-2'],
       ['#/identity/group%2Fname/treasury', 'Delete', 'grace'],
       ['#/engines/database/-settings', 'Disable this mount', 'web-2'],
-      ['#/secrets/secret/payments/stripe', 'Delete', 'web-2'],
+      ['#/secrets/secret/payments/stripe', 'Delete latest version', 'web-2'],
       ['#/secrets/secret/payments/stripe', 'Delete version 2', 'web-1'],
     ] as const) {
       await open(page, hash);

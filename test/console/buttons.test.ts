@@ -101,7 +101,7 @@ for (const { name, hash, prepare, content } of onlyCopies)
   });
 
 const deletions = [
-  { name: 'app', hash: '#/secrets/kv1/app', label: 'Delete', path: 'kv1/app' },
+  { name: 'app', hash: '#/secrets/kv1/app', label: 'Delete permanently', path: 'kv1/app' },
   { name: 'web', hash: '#/engines/pki/roles/web', label: 'Delete', path: 'pki/roles/web' },
   { name: 'kv1', hash: '#/engines/kv1/-settings', label: 'Disable this mount', path: 'sys/mounts/kv1' },
   { name: 'shop', hash: '#/namespaces/shop', label: 'Delete', path: 'sys/namespaces/shop' },

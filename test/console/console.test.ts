@@ -81,7 +81,7 @@ describe('secrets', () => {
     await page.keyboard.press('/');
     await page.keyboard.type('finance');
     await page.keyboard.press('Enter');
-    await page.getByText('2 found among 7 secrets').waitFor();
+    await page.getByText('2 found', { exact: true }).waitFor();
     await page.getByRole('link', { name: /billing\/stripe/ }).click();
     await waitForHeading(page, 'stripe');
   });
@@ -166,24 +166,30 @@ describe('secret page', () => {
   const readMetadata = async (name: string): Promise<string> =>
     (await consoleNode.call('GET', `secret/metadata/${name}`)).text;
 
-  browserTest('marks an earlier version, and gives the command that restores it', async (page) => {
+  browserTest('marks an earlier version, and names the latest', async (page) => {
     for (const key of ['first', 'second'])
       await consoleNode.call('POST', 'secret/data/earlier', { body: { data: { key } } });
     await open(page, '#/secrets/secret/earlier?version=1');
     const notice = page.getByRole('status').filter({ hasText: 'This is version 1' });
-    expect(await notice.innerText()).toContain('lockstep kv rollback --mount=secret --version=1 earlier');
+    expect(await notice.innerText()).toContain('the latest version, which is 2');
     await page.getByRole('link', { name: 'Version 2' }).click();
     await notice.waitFor({ state: 'detached' });
   });
 
-  browserTest('keeps the secret when Delete is clicked on an already deleted version', async (page) => {
+  browserTest('offers no deletion of the latest version on the page of an earlier one', async (page) => {
     for (const key of ['first', 'second'])
       await consoleNode.call('POST', 'secret/data/kept', { body: { data: { key } } });
     await consoleNode.call('POST', 'secret/delete/kept', { body: { versions: [1] } });
     await open(page, '#/secrets/secret/kept?version=1');
     await page.getByText('Version 1 is deleted').waitFor();
-    await page.getByRole('button', { name: 'Delete', exact: true }).click();
-    const dialog = page.getByRole('dialog', { name: 'Delete kept?' });
+    expect(
+      await page
+        .locator('header.title')
+        .getByRole('button', { name: /^Delete/ })
+        .allInnerTexts(),
+    ).toEqual(['Delete permanently']);
+    await page.getByRole('button', { name: 'Delete version 2' }).click();
+    const dialog = page.getByRole('dialog', { name: 'Delete version 2 of kept?' });
     await dialog.getByRole('button', { name: 'Delete' }).click();
     await dialog.waitFor({ state: 'detached' });
     expect(await readMetadata('kept')).toContain('"current_version":2');
@@ -191,7 +197,7 @@ describe('secret page', () => {
 
   browserTest('returns focus to the button that opened a dialog', async (page) => {
     await open(page, '#/secrets/secret/orders/queue');
-    const button = page.getByRole('button', { name: 'Delete', exact: true });
+    const button = page.getByRole('button', { name: 'Delete latest version' });
     await button.press('Enter');
     await page.getByRole('button', { name: 'Cancel' }).press('Enter');
     await page.getByRole('dialog').waitFor({ state: 'detached' });

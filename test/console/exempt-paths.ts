@@ -11,6 +11,8 @@ const exemptPaths = {
   operation: /^sys\/(containment\/|unseal$|cluster\/transfer$)|\/rotate-role\//,
   // The plugin of plugins.test.ts.
   uncheckable: /^auth\/staff\/users\//,
+  // The write-only user of secret-jobs.test.ts.
+  unreadable: /^(kv1|kv2\/data)\/write-only\//,
   continuation: /\/(root\/sign-intermediate|intermediate\/set-signed)$/,
 };
 

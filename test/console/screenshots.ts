@@ -35,7 +35,7 @@ const documentedShots: readonly Shot[] = [
   { name: 'cluster', hash: '#/cluster', ready: 'voters are reachable', prepare: generateLoad },
 ];
 const otherShots: readonly Shot[] = [
-  { name: 'find', hash: '#/find?q=shop', ready: 'found among' },
+  { name: 'find', hash: '#/find?q=shop', ready: 'found' },
   { name: 'credentials', hash: '#/credentials?below=database/', ready: 'Leases', prepare: getCredentials },
   { name: 'guide', hash: '#/setup/database', ready: 'Mount path', prepare: followDatabaseGuide },
   { name: 'namespace', hash: '#/namespaces/shop/quotas', ready: 'In use' },
@@ -113,7 +113,7 @@ const developerShots: readonly Shot[] = [
   { name: 'developer-folder', hash: '#/secrets/secret/', ready: 'web/' },
   { name: 'developer-secret', hash: '#/secrets/secret/web/cdn-token', ready: 'Versions' },
   { name: 'developer-unlisted', hash: '#/secrets/team/shop/', ready: 'Name of the secret' },
-  { name: 'developer-find', hash: '#/find?q=key', ready: 'found among' },
+  { name: 'developer-find', hash: '#/find?q=key', ready: 'found' },
   { name: 'developer-denied', hash: '#/secrets/secret/billing/stripe', ready: 'You do not have access' },
   { name: 'developer-certificates', hash: '#/certificates', ready: 'Your policies' },
   { name: 'developer-credentials', hash: '#/credentials', ready: 'database/app' },

@@ -10,7 +10,7 @@ import { buildRedirectUri, isCallbackAt } from './api/oidc.ts';
 import { isWithinNamespace, listAncestors } from './api/namespace-path.ts';
 import { parseHashRoute } from './router.ts';
 import { bucketByExpiry } from './pages/expiry-histogram.tsx';
-import { secretToRows, rowsToSecret } from './pages/edit-secret.tsx';
+import { secretToRows, rowsToSecret } from './pages/secret-rows.ts';
 import { classifyFieldChange } from '@lockstep/service/field-changes';
 import { listDeliveryLines } from './pages/services/delivery.tsx';
 import { formatDuration } from './components/time.tsx';
@@ -54,7 +54,7 @@ describe('row editor', () => {
   });
 
   it('rejects missing names, duplicate names and invalid JSON', () => {
-    const row = { id: 1, key: 'a', text: '1', kind: 'text' } as const;
+    const row = secretToRows({ a: '1' })[0]!;
     expect(() => rowsToSecret([{ ...row, key: '' }])).toThrow('a field has a value and no name');
     expect(() => rowsToSecret([row, { ...row, id: 2 }])).toThrow('duplicate field "a"');
     expect(() => rowsToSecret([{ ...row, text: '{', kind: 'json' }])).toThrow('"a" must be valid JSON');

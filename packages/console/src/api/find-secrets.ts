@@ -1,6 +1,14 @@
+import { asNumber, asObject, asString, asStringArray } from './fields.ts';
+import {
+  buildKvApiPath,
+  buildKvPolicyPath,
+  type KvMount,
+  listGrantedNames,
+  listKvMounts,
+  listSecretFolder,
+  readSecret,
+} from './kv.ts';
 import { hasStatus } from './request.ts';
-import { type JsonObject, asObject, asStringArray } from './fields.ts';
-import { type KvMount, listKvMounts, buildKvApiPath, buildKvPolicyPath, listSecretFolder, readSecret } from './kv.ts';
 import type { Session } from './session.ts';
 
 export interface SecretMatch {
@@ -8,23 +16,46 @@ export interface SecretMatch {
   readonly name: string;
   /** The custom metadata that matched, or an empty string if the name matched. */
   readonly matchedMetadata: string;
+  /** False if only a policy names the secret, so that it may not exist. */
+  readonly isConfirmed: boolean;
 }
 
-export interface SearchProgress {
+export interface SearchResult {
   readonly found: readonly SecretMatch[];
-  readonly scanned: number;
-  /** Folders that the token may use but not list. Only an exact name is found in them. */
+  /** True if the search stopped because it had more than {@link matchesMax} matches. */
+  readonly isTruncated: boolean;
+  /** The number of secrets whose custom metadata the token may not read. */
+  readonly nameOnlyCount: number;
+  /** Folders that the token may not list. Only a complete name, or one that a policy mentions, is found in them. */
   readonly unlisted: readonly string[];
 }
 
-interface SearchOptions {
-  readonly signal: AbortSignal;
-  readonly onProgress: (progress: SearchProgress) => void;
+export interface SearchRequest {
+  readonly text: string;
+  /** Limits the search to a folder and its subfolders. */
+  readonly scope: { readonly mount: string; readonly folder: string } | undefined;
 }
 
-const pageSize = 1_000;
-/** Maximum number of folders listed concurrently. */
-const listConcurrency = 8;
+interface Folder {
+  readonly mount: KvMount;
+  readonly folder: string;
+}
+
+interface Search {
+  readonly session: Session;
+  readonly signal: AbortSignal;
+  readonly spellings: readonly string[];
+  readonly pending: Folder[];
+  readonly found: Map<string, SecretMatch>;
+  readonly unlisted: Set<string>;
+  nameOnlyCount: number;
+  triedFolderCount: number;
+}
+
+export const matchesMax = 200;
+const namesPerPage = 1_000;
+/** Maximum number of folders searched concurrently. */
+const concurrency = 8;
 /** Maximum number of unlisted folders in which the search text is tried as a name. Each try is an audited read. */
 const triedFoldersMax = 20;
 
@@ -33,46 +64,34 @@ const triedFoldersMax = 20;
  */
 export async function findSecrets(
   session: Session,
-  searchText: string,
-  { signal, onProgress }: SearchOptions,
-): Promise<void> {
-  const spellings = listSpellings(session.mounts, searchText);
-  const needle = searchText.toLowerCase();
-  const found = new Map<string, SecretMatch>();
-  const add = ({ path }: KvMount, name: string, matchedMetadata = ''): void => {
-    found.set(`${path}/${name}`, { mount: path, name, matchedMetadata });
+  { text, scope }: SearchRequest,
+  signal: AbortSignal,
+): Promise<SearchResult> {
+  const mounts = (await listKvMounts(session, signal)).filter(({ path }) => path === (scope?.mount ?? path));
+  const search: Search = {
+    session,
+    signal,
+    spellings: listSpellings(session.mounts, text),
+    pending: mounts.map((mount) => ({ mount, folder: scope?.folder ?? '' })),
+    found: new Map(),
+    unlisted: new Set(),
+    nameOnlyCount: 0,
+    triedFolderCount: 0,
   };
-  const unlisted: string[] = [];
-  let scanned = 0;
-  const folders = (await listKvMounts(session, signal)).map((mount) => ({ mount, folder: '' }));
-  const walk = async (): Promise<void> => {
-    for (let next = folders.shift(); next !== undefined; next = folders.shift()) {
-      const { mount, folder } = next;
-      const { entries, isComplete } = await listFolder(session, mount, folder, signal);
-      for (const { name, notes } of entries) {
-        const path = `${folder}${name}`;
-        if (name.endsWith('/')) {
-          folders.push({ mount, folder: path });
-          continue;
-        }
-        scanned += 1;
-        const note = notes.find((item) => item.toLowerCase().includes(needle));
-        const text = `${needle.includes('/') ? `${mount.path}/` : ''}${path}`.toLowerCase();
-        if (spellings.some((spelling) => text.includes(spelling.toLowerCase()))) add(mount, path);
-        else if (note !== undefined) add(mount, path, note);
-      }
-      if (!isComplete && unlisted.push(`${mount.path}/${folder}`) <= triedFoldersMax) {
-        for (const spelling of spellings) {
-          const name = folder + removePrefix(removePrefix(spelling, `${mount.path}/`), folder);
-          if (await isReadable(session, mount, name, signal)) add(mount, name);
-        }
-      }
-      signal.throwIfAborted();
-      onProgress({ found: [...found.values()], scanned, unlisted: [...unlisted] });
-    }
+  while (search.pending.length > 0 && !isFull(search))
+    await Promise.all(search.pending.splice(0, concurrency).map((folder) => searchFolder(search, folder)));
+  const found = [...search.found].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, match]) => match);
+  return {
+    found: found.slice(0, matchesMax),
+    isTruncated: isFull(search),
+    nameOnlyCount: search.nameOnlyCount,
+    unlisted: [...search.unlisted].sort(),
   };
-  // A worker exits if the queue is empty, even though another may still add folders. Repeat until none remain.
-  while (folders.length > 0) await Promise.all(Array.from({ length: listConcurrency }, walk));
+}
+
+/** Removes what comes with a pasted path: the spaces around it, and a leading `/` or `/v1/`. */
+export function normalizeSearchText(text: string): string {
+  return text.trim().replace(/^\/+(v1\/)?/, '');
 }
 
 /** Returns the text, after its short form if it is the API path of a versioned secret. A folder may be named `data`. */
@@ -82,11 +101,102 @@ export function listSpellings(mounts: Session['mounts'], text: string): readonly
   return [...new Set([mount.path + text.slice(mount.path.length).replace(/^\/(meta)?data\//, '/'), text])];
 }
 
+const isFull = ({ found }: Search): boolean => found.size > matchesMax;
+
+async function searchFolder(search: Search, place: Folder): Promise<void> {
+  const { mount, folder } = place;
+  if (!search.session.permissions.can(buildKvPolicyPath(mount, 'metadata', folder), 'list'))
+    return await searchUnlistedFolder(search, place);
+  const needles = search.spellings.map((spelling) => removePrefix(spelling, `${mount.path}/`));
+  // The server searches neither a version 1 mount nor for an empty text.
+  if (!mount.isVersioned || needles.includes('')) return await searchListing(search, place);
+  try {
+    let nameOnlyCount = 0;
+    // Each spelling examines the same secrets.
+    for (const needle of needles) nameOnlyCount = Math.max(nameOnlyCount, await searchOnServer(search, place, needle));
+    search.nameOnlyCount += nameOnlyCount;
+  } catch (error) {
+    if (!hasStatus(error, 403)) throw error;
+    await searchListing(search, place);
+  }
+}
+
+/** Searches a folder with its subfolders. Returns the number of secrets that were searched only by name. */
+async function searchOnServer(search: Search, { mount, folder }: Folder, needle: string): Promise<number> {
+  const { session, signal } = search;
+  let nameOnlyCount = 0;
+  let after: string | undefined;
+  do {
+    const query = { list: 'true', search: needle, limit: matchesMax + 1, after };
+    const response = await session
+      .request(buildKvApiPath(mount, 'metadata', folder), { query, signal, showsOwnWarnings: true })
+      .catch((error: unknown) => (hasStatus(error, 404) ? undefined : Promise.reject(error)));
+    const data = response?.data ?? {};
+    for (const name of asStringArray(data['keys'])) {
+      const [entry] = Object.entries(asObject(asObject(asObject(data['key_info'])[name])['custom_metadata']));
+      addIfMatching(search, { mount: mount.path, name: folder + name, matchedMetadata: entry?.join(' ') ?? '' });
+    }
+    for (const name of asStringArray(data['unlisted_folders'])) {
+      const path = `${mount.path}/${folder}${name}`;
+      if (!search.unlisted.has(path)) await searchUnlistedFolder(search, { mount, folder: folder + name });
+    }
+    nameOnlyCount += asNumber(data['searched_by_name_only']);
+    after = asString(data['next_after']) || undefined;
+  } while (after !== undefined && !isFull(search));
+  return nameOnlyCount;
+}
+
+async function searchListing(search: Search, place: Folder): Promise<void> {
+  const { session, signal } = search;
+  let after: string | undefined;
+  do {
+    const options = { signal, limit: namesPerPage, after };
+    const { names, isListed } = await listSecretFolder(session, place.mount, place.folder, options);
+    if (!isListed) return await searchUnlistedFolder(search, place);
+    visitNames(search, place, names, true);
+    if (place.mount.isVersioned) search.nameOnlyCount += names.filter((name) => !name.endsWith('/')).length;
+    after = names.at(namesPerPage - 1);
+  } while (after !== undefined && !isFull(search));
+}
+
+/** Searches the names that the token's policies mention, and tries the text as a complete name. */
+async function searchUnlistedFolder(search: Search, place: Folder): Promise<void> {
+  const { mount, folder } = place;
+  const { names, patterns } = listGrantedNames(search.session, mount, folder);
+  search.unlisted.add(`${mount.path}/${folder}`);
+  visitNames(search, place, names, false);
+  if (patterns.length === 0 || search.triedFolderCount === triedFoldersMax) return;
+  search.triedFolderCount += 1;
+  for (const spelling of search.spellings) {
+    const name = folder + removePrefix(removePrefix(spelling, `${mount.path}/`), folder);
+    if (await isReadable(search, mount, name))
+      search.found.set(`${mount.path}/${name}`, { mount: mount.path, name, matchedMetadata: '', isConfirmed: true });
+  }
+}
+
+function visitNames(search: Search, { mount, folder }: Folder, names: readonly string[], isConfirmed: boolean): void {
+  for (const name of names) {
+    if (name.endsWith('/')) search.pending.push({ mount, folder: folder + name });
+    else addIfMatching(search, { mount: mount.path, name: folder + name, matchedMetadata: '' }, isConfirmed);
+  }
+}
+
+/** The server compares the text without the mount's path, so its matches are checked too. */
+function addIfMatching(search: Search, match: Omit<SecretMatch, 'isConfirmed'>, isConfirmed = true): void {
+  const path = `${match.mount}/${match.name}`;
+  const isMatching = search.spellings.some((spelling) =>
+    [spelling.includes('/') ? path : match.name, match.matchedMetadata].some((text) =>
+      text.toLowerCase().includes(spelling.toLowerCase()),
+    ),
+  );
+  if (isMatching && !search.found.has(path)) search.found.set(path, { ...match, isConfirmed });
+}
+
 function removePrefix(text: string, prefix: string): string {
   return text.startsWith(prefix) ? text.slice(prefix.length) : text;
 }
 
-async function isReadable(session: Session, mount: KvMount, name: string, signal: AbortSignal): Promise<boolean> {
+async function isReadable({ session, signal }: Search, mount: KvMount, name: string): Promise<boolean> {
   if (!session.permissions.can(buildKvPolicyPath(mount, 'data', name), 'read')) return false;
   try {
     await readSecret(session, mount, name, { signal });
@@ -95,47 +205,4 @@ async function isReadable(session: Session, mount: KvMount, name: string, signal
     if (hasStatus(error, 400, 403, 404)) return false;
     throw error;
   }
-}
-
-interface Entry {
-  readonly name: string;
-  /** Custom metadata entries, each formatted as `key value`. */
-  readonly notes: readonly string[];
-}
-
-async function listFolder(
-  session: Session,
-  mount: KvMount,
-  folder: string,
-  signal: AbortSignal,
-): Promise<{ readonly entries: readonly Entry[]; readonly isComplete: boolean }> {
-  try {
-    if (mount.isVersioned && session.permissions.can(buildKvPolicyPath(mount, 'detailed-metadata', folder), 'list'))
-      return { entries: await listWithMetadata(session, mount, folder, signal), isComplete: true };
-  } catch (error) {
-    if (!hasStatus(error, 403, 404)) throw error;
-  }
-  const { names, patterns } = await listSecretFolder(session, mount, folder, { signal });
-  return { entries: names.map((name) => ({ name, notes: [] })), isComplete: patterns.length === 0 };
-}
-
-async function listWithMetadata(
-  session: Session,
-  mount: KvMount,
-  folder: string,
-  signal: AbortSignal,
-): Promise<readonly Entry[]> {
-  const entries: Entry[] = [];
-  for (;;) {
-    const query = { list: 'true', limit: pageSize, after: entries.at(-1)?.name };
-    const { data } = await session.request(buildKvApiPath(mount, 'detailed-metadata', folder), { query, signal });
-    const info = asObject(data['key_info']);
-    const names = asStringArray(data['keys']);
-    entries.push(...names.map((name) => ({ name, notes: formatMetadata(asObject(info[name])) })));
-    if (names.length < pageSize) return entries;
-  }
-}
-
-function formatMetadata(info: JsonObject): readonly string[] {
-  return Object.entries(asObject(info['custom_metadata'])).map(([key, value]) => `${key} ${String(value)}`);
 }

@@ -5,7 +5,7 @@ import { ApiError, encodePath, hasStatus } from './request.ts';
 import { type JsonObject, asObject, asStringArray, asNumber, asString } from './fields.ts';
 import { isNamePattern } from './permissions.ts';
 import type { Session } from './session.ts';
-import type { SeenState } from './precondition.ts';
+import type { Precondition, SeenState } from './precondition.ts';
 
 /** A KV mount. `path` has no trailing slash. */
 export interface KvMount {
@@ -18,7 +18,7 @@ export interface KvMount {
 export interface SecretVersion {
   readonly number: number;
   readonly createdMs: number;
-  /** Deletion time, or NaN if the version is not deleted. */
+  /** The past or scheduled time of deletion, or NaN if there is none. */
   readonly deletedMs: number;
   readonly isDestroyed: boolean;
   /** Each field is empty if it is unknown. */
@@ -54,8 +54,6 @@ export function buildKvApiPath(mount: KvMount, kind: KvKind, name: string): stri
   return encodePath(buildKvPolicyPath(mount, kind, name));
 }
 
-const pageSize = 5_000;
-
 export interface FolderListing {
   /** Subfolders end with a slash. */
   readonly names: readonly string[];
@@ -65,54 +63,43 @@ export interface FolderListing {
   readonly patterns: readonly string[];
 }
 
-/** Lists a folder, or else the names in it that the token's policies mention. A missing folder is empty. */
+interface ListOptions {
+  readonly signal?: AbortSignal;
+  readonly limit: number;
+  /** The last name of the previous page. */
+  readonly after?: string | undefined;
+}
+
+/** Lists one page of a folder, or else the names in it that the token's policies mention. A missing folder is empty. */
 export async function listSecretFolder(
   session: Session,
   mount: KvMount,
   folder: string,
-  options: ListOptions,
+  { signal, limit, after }: ListOptions,
 ): Promise<FolderListing> {
-  const { can, listGranted } = session.permissions;
+  if (!session.permissions.can(buildKvPolicyPath(mount, 'metadata', folder), 'list'))
+    return listGrantedNames(session, mount, folder);
   try {
-    if (can(buildKvPolicyPath(mount, 'metadata', folder), 'list'))
-      return { names: await listSecretNames(session, mount, folder, options), isListed: true, patterns: [] };
+    const query = { list: 'true', limit, after };
+    const { data } = await session.request(buildKvApiPath(mount, 'metadata', folder), { query, signal });
+    return { names: asStringArray(data['keys']), isListed: true, patterns: [] };
   } catch (error) {
-    if (!hasStatus(error, 403)) throw error;
+    if (hasStatus(error, 404)) return { names: [], isListed: true, patterns: [] };
+    if (hasStatus(error, 403)) return listGrantedNames(session, mount, folder);
+    throw error;
   }
+}
+
+/** Returns the names in a folder that the token's policies mention. */
+export function listGrantedNames({ permissions }: Session, mount: KvMount, folder: string): FolderListing {
   const granted = new Set([
-    ...listGranted(buildKvPolicyPath(mount, 'data', folder), 'read', 'create', 'update'),
-    ...listGranted(buildKvPolicyPath(mount, 'metadata', folder), 'list').filter((name) => name.endsWith('/')),
+    ...permissions.listGranted(buildKvPolicyPath(mount, 'data', folder), 'read', 'create', 'update'),
+    ...permissions
+      .listGranted(buildKvPolicyPath(mount, 'metadata', folder), 'list')
+      .filter((name) => name.endsWith('/')),
   ]);
   const all = [...granted].sort();
   return { names: all.filter((name) => !isNamePattern(name)), isListed: false, patterns: all.filter(isNamePattern) };
-}
-
-interface ListOptions {
-  readonly signal: AbortSignal;
-  /** Lists only the first names. */
-  readonly limit?: number;
-}
-
-async function listSecretNames(
-  session: Session,
-  mount: KvMount,
-  folder: string,
-  { signal, limit = pageSize }: ListOptions,
-): Promise<readonly string[]> {
-  const names: string[] = [];
-  try {
-    for (;;) {
-      const query = { list: 'true', limit, after: names.at(-1) };
-      const page = asStringArray(
-        (await session.request(buildKvApiPath(mount, 'metadata', folder), { query, signal })).data['keys'],
-      );
-      names.push(...page);
-      if (page.length < pageSize) return names;
-    }
-  } catch (error) {
-    if (error instanceof ApiError && error.status === 404) return names;
-    throw error;
-  }
 }
 
 export interface SecretHistory {
@@ -133,13 +120,13 @@ export async function readSecretHistory(
   const { data, state } = await session.request(buildKvApiPath(mount, 'metadata', name), { signal });
   const versions = Object.entries(asObject(data['versions'])).map(([number, info]) => {
     const version = asObject(info);
-    const { actor, entity_id: entityId } = asObject(version['created_by']);
+    const { name: person, actor, entity_id: entityId } = asObject(version['created_by']);
     return {
       number: Number(number),
       createdMs: Date.parse(asString(version['created_time'])),
       deletedMs: Date.parse(asString(version['deletion_time'])),
       isDestroyed: version['destroyed'] === true,
-      author: { name: asString(actor), entityId: asString(entityId) },
+      author: { name: asString(person) || asString(actor), entityId: asString(entityId) },
     };
   });
   return {
@@ -159,6 +146,7 @@ export interface SecretValue {
   readonly version: number;
   /** False if the version is deleted or was never written. It then has no fields. */
   readonly isLive: boolean;
+  readonly isDestroyed?: boolean;
   readonly state: SeenState;
 }
 
@@ -206,8 +194,15 @@ export async function findSecret(
     (error: unknown): SecretValue => {
       if (!(error instanceof ApiError) || error.status !== 404) throw error;
       // The response for a deleted secret has the version that check-and-set needs.
-      const version = asNumber(asObject(asObject(error.body['data'])['metadata'])['version']);
-      return { fields: {}, references: {}, version, isLive: false, state: error.state };
+      const { version, destroyed } = asObject(asObject(error.body['data'])['metadata']);
+      return {
+        fields: {},
+        references: {},
+        version: asNumber(version),
+        isLive: false,
+        isDestroyed: destroyed === true,
+        state: error.state,
+      };
     },
   );
 }
@@ -217,17 +212,13 @@ export function buildKvGetCommand(namespace: string, { path }: KvMount, name: st
   return formatCommand('kv get', namespace, words`--mount=${path} ${name}`);
 }
 
-export function buildKvRollbackCommand(namespace: string, { path }: KvMount, name: string, version: number): string {
-  return formatCommand('kv rollback', namespace, words`--mount=${path} --version=${version} ${name}`);
-}
-
 interface SecretWrite {
   /** The new value and the one that it replaces, in the form of `toEditableSecret`. */
   readonly value: JsonObject;
   readonly before: JsonObject;
-  /** The current version, which a mount or secret with `cas_required` demands. */
-  readonly cas: number;
-  readonly precondition: SeenState;
+  /** The current version, which a mount or secret with `cas_required` demands. Undefined if it is unknown. */
+  readonly cas: number | undefined;
+  readonly precondition: Precondition;
   readonly force?: true;
 }
 

@@ -23,6 +23,8 @@ type Exemption =
   | 'operation'
   /** The server cannot check a precondition on this path, so the caller has checked it with a read. */
   | 'uncheckable'
+  /** The user may not read the secret, and has agreed to replace whatever it holds. */
+  | 'unreadable'
   /** It continues an action whose first request had the precondition. */
   | 'continuation';
 

@@ -1,18 +1,12 @@
-import { isJsonObject, parseExactJson } from '@lockstep/contract/json';
+import { isJsonObject } from '@lockstep/contract/json';
 import { describeStaleCopies, findStaleCopies, followStaleCopies } from '@lockstep/contract/stale-copies';
-import {
-  isReference,
-  listEditFollowers,
-  resolveEditableSecret,
-  toEditableSecret,
-} from '@lockstep/service/editable-secret';
+import { listEditFollowers, resolveEditableSecret, toEditableSecret } from '@lockstep/service/editable-secret';
 import { mergeEdit } from '@lockstep/service/field-changes';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { JsonObject } from '../api/fields.ts';
 import {
   type KvMount,
-  formatValue,
   writeSecret,
   buildKvPolicyPath,
   findSecret,
@@ -26,7 +20,17 @@ import { ErrorMessage } from '../components/notices.tsx';
 import { ImportEnvDialog, mergeEnvFile } from './import-env.tsx';
 import { Warnings } from '../components/response-fields.tsx';
 import { FieldDiff } from '../components/field-diff.tsx';
-import type { Seen } from '../api/precondition.ts';
+import type { Precondition, Seen, SeenState } from '../api/precondition.ts';
+import {
+  createEmptyRow,
+  describeWhitespace,
+  hasTypedLineBreak,
+  parseJson,
+  type Row,
+  rowsToSecret,
+  secretToRows,
+} from './secret-rows.ts';
+import { useDraft } from '../forms/use-draft.ts';
 import { EditStatus } from '../forms/edit-status.tsx';
 import { type Edit, useEdit } from '../forms/use-edit.ts';
 
@@ -38,14 +42,6 @@ interface EditProps {
   readonly isReadable: boolean;
   readonly onDone: () => void;
   readonly onCancel: () => void;
-}
-
-interface Row {
-  readonly id: number;
-  readonly key: string;
-  readonly text: string;
-  /** A value that is not a string is edited as JSON, to preserve its type. A reference is edited as its template. */
-  readonly kind: 'text' | 'json' | 'reference';
 }
 
 /** The input is in `json` while the user edits the secret as JSON. */
@@ -63,6 +59,7 @@ export function SecretEditor(props: EditProps): JSX.Element {
   const session = useSession();
   const read = async (): Promise<SecretValue> => {
     if (isReadable) return await findSecret(session, mount, name);
+    if (secret.state.tokens.length === 0) return secret;
     const { current, state } = await readSecretHistory(session, mount, name);
     return { ...secret, version: current, state };
   };
@@ -100,14 +97,17 @@ export function SecretEditor(props: EditProps): JSX.Element {
       <header class="title">
         <h1 class="mono">{name.split('/').at(-1)}</h1>
         <span class="buttons">
-          {json === undefined ? <ImportEnvButton mount={mount} rows={rows} onChange={setRows} /> : null}
+          {json === undefined ? <ImportEnvButton mount={mount} name={name} rows={rows} onChange={setRows} /> : null}
           <button type="button" class="quiet" onClick={toggleMode}>
             {json === undefined ? 'Edit as JSON' : 'Edit as rows'}
           </button>
         </span>
       </header>
       {!isReadable ? (
-        <p class="verdict no">You cannot read the current value. Saving replaces all of its fields.</p>
+        <p class="verdict no">
+          You may not read this secret. If it exists, saving replaces all of its fields, including those that you do not
+          enter.
+        </p>
       ) : null}
       <ErrorMessage text={errorMessage} />
       <SaveForm {...props} edit={edit}>
@@ -128,7 +128,7 @@ interface SaveFormProps extends EditProps {
 
 /** Shows the changes and saves them. Offers to force a write only after a service's required field has refused it. */
 function SaveForm(props: SaveFormProps): JSX.Element {
-  const { mount, name, edit, onDone, onCancel, children } = props;
+  const { mount, name, isReadable, edit, onDone, onCancel, children } = props;
   const session = useSession();
   const base = { fields: toEditableSecret(edit.base), version: edit.base.version };
   const getValue = (): JsonObject => parseInput(edit.input);
@@ -145,18 +145,30 @@ function SaveForm(props: SaveFormProps): JSX.Element {
     setStale({ summary });
     throw new Error(`Not saved: ${summary}. Choose what to do with it, and save again.`);
   };
+  // The server's refusal to create it is the only way to learn that a secret without readable metadata exists.
+  const [isKnownToExist, setKnownToExist] = useState(false);
+  const replacesUnseen = !isReadable && (isKnownToExist || base.version > 0);
+  const getCondition = (state: SeenState): { cas: number | undefined; precondition: Precondition } => {
+    if (isReadable || state.tokens.length > 0) return { cas: base.version, precondition: state };
+    return isKnownToExist
+      ? { cas: undefined, precondition: { exempt: 'unreadable' } }
+      : { cas: 0, precondition: 'create' };
+  };
   const write = async ({ state }: Seen<SecretValue>): Promise<void> => {
     try {
       await writeSecret(session, mount, name, {
         value: resolveCopies(getValue()),
         before: base.fields,
-        cas: base.version,
-        precondition: state,
+        ...getCondition(state),
         ...(force ? { force } : {}),
       });
     } catch (error) {
       if (toApiError(error).subcode === 'required-field') setForce(false);
-      throw error;
+      if (toApiError(error).subcode !== 'exists') throw error;
+      setKnownToExist(true);
+      throw new Error('Not saved: the secret exists. To replace it, select the option and save again.', {
+        cause: error,
+      });
     }
     onDone();
   };
@@ -172,7 +184,13 @@ function SaveForm(props: SaveFormProps): JSX.Element {
     >
       {children}
       <EditStatus edit={edit} renderChanges={renderSecretChanges} />
-      <UnsavedChanges before={base.fields} getValue={getValue} />
+      {isReadable ? <UnsavedChanges before={base.fields} getValue={getValue} /> : null}
+      {replacesUnseen ? (
+        <label class="option">
+          <input type="checkbox" required />
+          Replace the fields that I cannot see
+        </label>
+      ) : null}
       {stale === undefined
         ? null
         : (['follow', 'keep'] as const).map((action) => (
@@ -262,8 +280,9 @@ interface RowsProps {
   readonly onChange: (rows: readonly Row[]) => void;
 }
 
-function ImportEnvButton({ mount, rows, onChange }: RowsProps): JSX.Element {
-  const [isOpen, setOpen] = useState(false);
+function ImportEnvButton({ mount, name, rows, onChange }: RowsProps & { readonly name: string }): JSX.Element {
+  const draft = useDraft<string>(`import ${mount.path}/${name}`);
+  const [isOpen, setOpen] = useState(draft.value !== undefined);
   const [notes, setNotes] = useState<readonly string[]>([]);
   const importText = (text: string): void => {
     const merged = mergeEnvFile(rowsToSecret(rows), text, mount.isVersioned);
@@ -276,7 +295,17 @@ function ImportEnvButton({ mount, rows, onChange }: RowsProps): JSX.Element {
       <button type="button" class="quiet" onClick={() => setOpen(true)}>
         Paste .env
       </button>
-      {isOpen ? <ImportEnvDialog onImport={importText} onClose={() => setOpen(false)} /> : null}
+      {isOpen ? (
+        <ImportEnvDialog
+          text={draft.value ?? ''}
+          onInput={(text) => draft.set(text || undefined)}
+          onImport={importText}
+          onClose={() => {
+            draft.set(undefined);
+            setOpen(false);
+          }}
+        />
+      ) : null}
     </>
   );
 }
@@ -305,7 +334,7 @@ export function SecretRows({ mount, rows, onChange }: RowsProps): JSX.Element {
         <span>Field</span>
         <span>Value</span>
       </div>
-      {rows.map(({ id, key, text, kind }) => (
+      {rows.map(({ id, key, text, kind }, at) => (
         <div key={id} class="edited-row">
           <input
             class="mono"
@@ -344,9 +373,10 @@ export function SecretRows({ mount, rows, onChange }: RowsProps): JSX.Element {
               {'Expand the references: ${NAME} follows that field, and $$ is a dollar sign'}
             </label>
           ) : null}
+          <Whitespace row={rows[at]} onChange={(change) => set(id, change)} />
         </div>
       ))}
-      <button type="button" class="quiet" onClick={() => onChange([...rows, emptyRow(rows)])}>
+      <button type="button" class="quiet" onClick={() => onChange([...rows, createEmptyRow(rows)])}>
         Add a field
       </button>
       <Warnings warnings={notes} />
@@ -355,41 +385,29 @@ export function SecretRows({ mount, rows, onChange }: RowsProps): JSX.Element {
   );
 }
 
-function emptyRow(rows: readonly Row[]): Row {
-  return { id: Math.max(0, ...rows.map((row) => row.id)) + 1, key: '', text: '', kind: 'text' };
-}
-
-export function secretToRows(value: JsonObject): readonly Row[] {
-  const rows = Object.entries(value).map(
-    ([key, item], id): Row =>
-      isReference(item)
-        ? { id, key, text: item.$reference, kind: 'reference' }
-        : { id, key, text: formatValue(item), kind: typeof item === 'string' ? 'text' : 'json' },
+/** Shows the invisible characters of a row, and offers to keep a line break that would not be stored. */
+function Whitespace(props: {
+  readonly row: Row | undefined;
+  readonly onChange: (change: Partial<Row>) => void;
+}): JSX.Element | null {
+  const { row, onChange } = props;
+  if (row === undefined) return null;
+  const notes = describeWhitespace(row);
+  return (
+    <>
+      {hasTypedLineBreak(row) ? (
+        <label class="option">
+          <input
+            type="checkbox"
+            checked={row.keepsLineBreak}
+            onChange={() => onChange({ keepsLineBreak: !row.keepsLineBreak })}
+          />
+          Store the line break at the end
+        </label>
+      ) : null}
+      {notes.length === 0 ? null : <small class="option">{notes.join(' ')}</small>}
+    </>
   );
-  return rows.length > 0 ? rows : [emptyRow([])];
-}
-
-export function rowsToSecret(rows: readonly Row[]): JsonObject {
-  const filled = rows.filter(({ key, text }) => key !== '' || text !== '');
-  const nameless = filled.find(({ key }) => key === '');
-  if (nameless !== undefined) throw new Error('a field has a value and no name');
-  const duplicate = filled.find(({ key }, index) => filled.findIndex((other) => other.key === key) !== index);
-  if (duplicate !== undefined) throw new Error(`duplicate field "${duplicate.key}"`);
-  return Object.fromEntries(filled.map((row) => [row.key, parseRow(row)]));
-}
-
-function parseRow({ key, text, kind }: Row): unknown {
-  if (kind === 'json') return parseJson(text, `"${key}" must be valid JSON because it is not a string field`);
-  return kind === 'reference' ? { $reference: text } : text;
-}
-
-/** Replaces the parser's error message, which would quote a value. */
-function parseJson(text: string, problem: string): unknown {
-  try {
-    return parseExactJson(text);
-  } catch {
-    throw new Error(problem);
-  }
 }
 
 function parseSecret(json: string): JsonObject {

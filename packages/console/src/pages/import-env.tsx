@@ -3,8 +3,8 @@ import { toEditableSecret } from '@lockstep/service/editable-secret';
 import { describeExpansion, type EnvFile, ExpansionError, parseEnvFile } from '@lockstep/service/env-file/parse';
 import { envFileLengthMax } from '@lockstep/service/limits';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { ActionForm, Dialog, TextAreaField } from '../components/forms.tsx';
+import { useId, useState } from 'preact/hooks';
+import { ActionForm, Dialog } from '../components/forms.tsx';
 import { ErrorMessage } from '../components/notices.tsx';
 import type { JsonObject } from '../api/fields.ts';
 import { toApiError } from '../api/use-query.ts';
@@ -54,21 +54,23 @@ async function readEnvFile(file: File): Promise<string> {
 }
 
 interface ImportEnvProps {
+  readonly text: string;
+  readonly onInput: (text: string) => void;
   readonly onImport: (text: string) => void;
   readonly onClose: () => void;
 }
 
-export function ImportEnvDialog({ onImport, onClose }: ImportEnvProps): JSX.Element {
+export function ImportEnvDialog({ text, onInput, onImport, onClose }: ImportEnvProps): JSX.Element {
   const [fileError, setFileError] = useState('');
-  const load = async ({ files, form }: HTMLInputElement): Promise<void> => {
-    const box = form?.elements.namedItem('text');
+  const id = useId();
+  const load = async ({ files }: HTMLInputElement): Promise<void> => {
     const file = files?.[0];
-    if (!(box instanceof HTMLTextAreaElement) || file === undefined) return;
+    if (file === undefined) return;
     try {
-      box.value = await readEnvFile(file);
+      onInput(await readEnvFile(file));
       setFileError('');
     } catch (error) {
-      box.value = '';
+      onInput('');
       setFileError(toApiError(error).message);
     }
   };
@@ -78,12 +80,24 @@ export function ImportEnvDialog({ onImport, onClose }: ImportEnvProps): JSX.Elem
       <ActionForm
         submitLabel="Import"
         onCancel={onClose}
-        onSubmit={async (field) => {
-          onImport(field('text'));
+        onSubmit={async () => {
+          onImport(text);
           onClose();
         }}
       >
-        <TextAreaField name="text" label="Content" hint="One NAME=value on each line" isMasked />
+        <div class="field">
+          <label for={id}>Content</label>
+          <textarea
+            id={id}
+            class="mono masked"
+            rows={5}
+            spellcheck={false}
+            aria-describedby={`${id}-hint`}
+            value={text}
+            onInput={(event) => onInput(event.currentTarget.value)}
+          />
+          <small id={`${id}-hint`}>One NAME=value on each line</small>
+        </div>
         <label class="field">
           <span>Or choose a file</span>
           <input type="file" onChange={(event) => void load(event.currentTarget)} />

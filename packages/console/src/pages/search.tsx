@@ -1,87 +1,94 @@
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import { findSecrets, listSpellings, type SearchProgress } from '../api/find-secrets.ts';
+import {
+  findSecrets,
+  listSpellings,
+  matchesMax,
+  normalizeSearchText,
+  type SearchRequest,
+  type SearchResult,
+} from '../api/find-secrets.ts';
 import { useSession } from '../api/session.ts';
-import { toApiError } from '../api/use-query.ts';
-import { EmptyState, ErrorMessage } from '../components/notices.tsx';
-import { buildLink, type HashRoute } from '../router.ts';
+import { useQuery } from '../api/use-query.ts';
+import { formatCount } from '../components/count.ts';
+import { EmptyState, NoItems } from '../components/notices.tsx';
+import { QueryResult } from '../components/query-result.tsx';
 import { SearchedPaths } from '../components/searched-paths.tsx';
+import { buildLink, type HashRoute } from '../router.ts';
 
-const visibleResultsMax = 200;
-
-interface Progress extends SearchProgress {
-  readonly isDone: boolean;
-  readonly errorMessage: string;
+/** Renders `#/find?q=TEXT`. With `&mount=PATH&folder=FOLDER/`, it searches only there. */
+export function SearchPage({ query }: HashRoute): JSX.Element {
+  const text = normalizeSearchText(query.get('q') ?? '');
+  const mount = query.get('mount');
+  if (text === '')
+    return (
+      <>
+        <h1>Find a secret</h1>
+        <p class="muted">Enter part of a path or custom metadata.</p>
+      </>
+    );
+  return <Search text={text} scope={mount === null ? undefined : { mount, folder: query.get('folder') ?? '' }} />;
 }
 
-const initialProgress: Progress = { found: [], scanned: 0, unlisted: [], isDone: false, errorMessage: '' };
-
-/** Renders `#/find?q=…`, showing matches as the search progresses. */
-export function SearchPage({ query }: HashRoute): JSX.Element {
+function Search({ text, scope }: SearchRequest): JSX.Element {
   const session = useSession();
-  const searchText = query.get('q') ?? '';
-  const { found, scanned: looked, unlisted, isDone, errorMessage } = useSearch(searchText);
+  const [query] = useQuery(JSON.stringify([text, scope]), (signal) => findSecrets(session, { text, scope }, signal));
   return (
     <>
-      <h1>{searchText === '' ? 'Find a secret' : `“${searchText}”`}</h1>
-      <p class="muted" role="status">
-        {searchText === ''
-          ? 'Enter part of a path or custom metadata.'
-          : isDone
-            ? `${found.length.toLocaleString()} found${looked === 0 ? '' : ` among ${looked.toLocaleString()} secrets that you can list`}`
-            : `Searched ${looked.toLocaleString()} secrets …`}
-      </p>
-      <SearchedPaths paths={searchText.includes('/') ? listSpellings(session.mounts, searchText) : []} />
-      {unlisted.length === 0 ? null : (
-        <p class="muted">
-          You may not list <code>{unlisted[0]}</code>
-          {unlisted.length > 1 ? ` and ${unlisted.length - 1} more` : ''}, so only a complete name is found there.
-        </p>
-      )}
-      <ErrorMessage text={errorMessage} />
-      {isDone && found.length === 0 ? (
-        <EmptyState title="No matching secrets">
-          <p>The search covers names and custom metadata, but not values.</p>
-        </EmptyState>
-      ) : null}
-      <ul class="rows">
-        {found.slice(0, visibleResultsMax).map(({ mount, name, matchedMetadata }) => (
-          <li key={`${mount}/${name}`}>
-            <a class="row" href={buildLink('secrets', [mount, ...name.split('/')])}>
-              <span class="name">
-                {mount}/<HighlightedMatch text={name} searchText={searchText} />
-              </span>
-              <span class="about">{matchedMetadata}</span>
-            </a>
-          </li>
-        ))}
-      </ul>
-      {found.length > visibleResultsMax ? (
-        <p class="muted">The first {visibleResultsMax} are shown. Refine the search to see others.</p>
-      ) : null}
+      <h1>
+        “{text}”{scope === undefined ? '' : ` in ${scope.mount}/${scope.folder}`}
+      </h1>
+      <SearchedPaths paths={text.includes('/') ? listSpellings(session.mounts, text) : []} />
+      <QueryResult query={query} resource="the matches">
+        {(result) => <Matches {...result} text={text} />}
+      </QueryResult>
     </>
   );
 }
 
-function useSearch(searchText: string): Progress {
-  const session = useSession();
-  const [progress, setProgress] = useState<Progress>(initialProgress);
-  useEffect(() => {
-    if (searchText === '') return undefined;
-    const controller = new AbortController();
-    setProgress(initialProgress);
-    findSecrets(session, searchText, {
-      signal: controller.signal,
-      onProgress: (current) => setProgress({ ...initialProgress, ...current }),
-    }).then(
-      () => setProgress((current) => ({ ...current, isDone: true })),
-      (error: unknown) =>
-        controller.signal.aborted ||
-        setProgress((current) => ({ ...current, isDone: true, errorMessage: toApiError(error).message })),
-    );
-    return () => controller.abort();
-  }, [searchText]);
-  return progress;
+function Matches({
+  found,
+  isTruncated,
+  nameOnlyCount,
+  unlisted,
+  text,
+}: SearchResult & { readonly text: string }): JSX.Element {
+  const isComplete = nameOnlyCount === 0 && unlisted.length === 0;
+  return (
+    <>
+      <p class="muted" role="status">
+        {isTruncated ? `More than ${matchesMax} found. Refine the search to see the others.` : `${found.length} found`}
+      </p>
+      {unlisted.length === 0 ? null : (
+        <p class="muted">
+          You may not list <code>{unlisted[0]}</code>
+          {unlisted.length > 1 ? ` and ${unlisted.length - 1} more` : ''}, so the search there covers only the paths
+          that your policies name.
+        </p>
+      )}
+      {nameOnlyCount === 0 ? null : (
+        <p class="muted">The custom metadata of {formatCount(nameOnlyCount, 'secret')} was not searched.</p>
+      )}
+      {found.length > 0 ? null : isComplete ? (
+        <NoItems noun="matching secrets" reason="none">
+          <p>The search covers names and custom metadata, but not values.</p>
+        </NoItems>
+      ) : (
+        <EmptyState title="No match in what you may search" />
+      )}
+      <ul class="rows">
+        {found.map(({ mount, name, matchedMetadata, isConfirmed }) => (
+          <li key={`${mount}/${name}`}>
+            <a class="row" href={buildLink('secrets', [mount, ...name.split('/')])}>
+              <span class="name">
+                {mount}/<HighlightedMatch text={name} searchText={text} />
+              </span>
+              <span class="about">{isConfirmed ? matchedMetadata : 'named by your policies, and may not exist'}</span>
+            </a>
+          </li>
+        ))}
+      </ul>
+    </>
+  );
 }
 
 function HighlightedMatch({ text, searchText }: { readonly text: string; readonly searchText: string }): JSX.Element {

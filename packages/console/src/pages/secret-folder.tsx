@@ -4,25 +4,23 @@ import { buildKvPolicyPath, type FolderListing, type KvMount, listSecretFolder }
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { ActionForm, Dialog, TextField } from '../components/forms.tsx';
-import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
+import { ActionButton } from '../components/action.tsx';
+import { EmptyState, NoItems } from '../components/notices.tsx';
+import { QueryResult } from '../components/query-result.tsx';
 import { navigate, buildLink } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
 import { isComparable } from './environments/find-environments.ts';
 
-/** Number of names rendered at a time, to keep large folders responsive. */
-const pageSize = 400;
+const pageSize = 100;
+/** One more than a page, to learn whether another page follows. */
+const limit = pageSize + 1;
 
 export function SecretFolderPage({ mount, folder }: { readonly mount: KvMount; readonly folder: string }): JSX.Element {
   const session = useSession();
-  const [names] = useQuery(`names ${mount.path} ${folder}`, (signal) =>
-    listSecretFolder(session, mount, folder, { signal }),
+  const [query] = useQuery(`names ${mount.path} ${folder}`, (signal) =>
+    listSecretFolder(session, mount, folder, { signal, limit }),
   );
-  const [filter, setFilter] = useState('');
-  const [visibleCount, setVisibleCount] = useState(pageSize);
   const [isCreating, setCreating] = useState(false);
-  const all = names.kind === 'loaded' ? names.value.names : [];
-  const matching = filter === '' ? all : all.filter((name) => name.toLowerCase().includes(filter.toLowerCase()));
-  const subfolders = matching.filter((name) => name.endsWith('/')).map((name) => `${mount.path}/${folder}${name}`);
   const title = folder === '' ? mount.path : (folder.split('/').at(-2) ?? folder);
   return (
     <>
@@ -34,55 +32,77 @@ export function SecretFolderPage({ mount, folder }: { readonly mount: KvMount; r
           </button>
         </IfAllowed>
       </header>
-      {names.kind === 'failed' ? <ApiErrorNotice error={names.error} resource="this folder" /> : null}
-      {names.kind === 'loading' ? <LoadingIndicator resource="names" /> : null}
-      {names.kind === 'loaded' ? <FolderNotice mount={mount} folder={folder} listing={names.value} /> : null}
-      {all.length > 12 ? (
+      <QueryResult query={query} resource="this folder">
+        {(listing) => <FolderContents mount={mount} folder={folder} listing={listing} />}
+      </QueryResult>
+      {isCreating ? <NewSecret mount={mount} folder={folder} onClose={() => setCreating(false)} /> : null}
+    </>
+  );
+}
+
+/** Shows the first page of names, and reads more on request. Only a complete list is filtered in the browser. */
+function FolderContents({ mount, folder, listing }: ListingProps): JSX.Element {
+  const session = useSession();
+  const [loaded, setLoaded] = useState({
+    names: listing.names,
+    hasMore: listing.isListed && listing.names.length === limit,
+  });
+  const [filter, setFilter] = useState('');
+  const names = loaded.hasMore ? loaded.names.slice(0, -1) : loaded.names;
+  const matching = names.filter((name) => name.toLowerCase().includes(filter.trim().toLowerCase()));
+  const subfolders = matching.filter((name) => name.endsWith('/')).map((name) => `${mount.path}/${folder}${name}`);
+  const showMore = async (): Promise<void> => {
+    const page = await listSecretFolder(session, mount, folder, { limit, after: names.at(-1) });
+    if (!page.isListed) throw new Error('You may no longer list this folder.');
+    setLoaded({ names: [...names, ...page.names], hasMore: page.names.length === limit });
+  };
+  return (
+    <>
+      <FolderNotice mount={mount} folder={folder} listing={listing} />
+      {loaded.hasMore ? (
+        <ActionForm
+          submitLabel="Search"
+          onSubmit={async (field) => navigate(buildLink('find', [], { q: field('text'), mount: mount.path, folder }))}
+        >
+          <TextField name="text" label="Search this folder and its subfolders" required />
+        </ActionForm>
+      ) : null}
+      {!loaded.hasMore && names.length > 12 ? (
         <div class="filter">
           <input
             type="search"
             aria-label="Filter names"
-            placeholder={`Filter ${all.length.toLocaleString()} names`}
-            onInput={(event) => {
-              setFilter(event.currentTarget.value);
-              setVisibleCount(pageSize);
-            }}
+            placeholder={`Filter ${names.length.toLocaleString()} names`}
+            onInput={(event) => setFilter(event.currentTarget.value)}
           />
           <span class="muted" role="status">
             {filter === '' ? '' : `${matching.length.toLocaleString()} match`}
           </span>
         </div>
       ) : null}
-      <Names mount={mount} folder={folder} names={matching.slice(0, visibleCount)} />
-      {mount.isVersioned && isComparable(subfolders) ? (
+      <Names mount={mount} folder={folder} names={matching} />
+      {mount.isVersioned && !loaded.hasMore && isComparable(subfolders) ? (
         <a href={buildLink('environments', subfolders)}>Compare the keys of these folders</a>
       ) : null}
-      {matching.length > visibleCount ? (
-        <button type="button" class="quiet more" onClick={() => setVisibleCount(visibleCount + pageSize)}>
-          Show {Math.min(pageSize, matching.length - visibleCount)} more of{' '}
-          {(matching.length - visibleCount).toLocaleString()}
-        </button>
-      ) : null}
-      {isCreating ? <NewSecret mount={mount} folder={folder} onClose={() => setCreating(false)} /> : null}
+      {loaded.hasMore ? <ActionButton onAction={showMore}>Show more</ActionButton> : null}
     </>
   );
 }
 
-interface FolderNoticeProps {
+interface ListingProps {
   readonly mount: KvMount;
   readonly folder: string;
   readonly listing: FolderListing;
 }
 
 /** Explains an empty or incomplete list. If the token may use names that it cannot list, asks for one. */
-function FolderNotice({
-  mount,
-  folder,
-  listing: { names, isListed, patterns },
-}: FolderNoticeProps): JSX.Element | null {
+function FolderNotice({ mount, folder, listing: { names, isListed, patterns } }: ListingProps): JSX.Element | null {
+  if (isListed) return names.length > 0 ? null : <EmptyState title="This folder is empty" />;
   if (patterns.length === 0)
-    return names.length > 0 ? null : (
-      <EmptyState title={isListed ? 'This folder is empty' : 'You have no access to this folder'} />
+    return names.length === 0 ? (
+      <NoItems noun="secrets in this folder" reason="not-allowed" />
+    ) : (
+      <p class="muted">You may not list this folder. These are the names that you are allowed to use, if they exist.</p>
     );
   return (
     <section class="panel">
@@ -93,7 +113,7 @@ function FolderNotice({
       <ActionForm
         submitLabel="Open"
         onSubmit={async (field) =>
-          navigate(buildLink('secrets', [mount.path, ...`${folder}${field('name').trim()}`.split('/')]))
+          navigate(buildLink('secrets', [mount.path, ...`${folder}${normalizeName(field('name'))}`.split('/')]))
         }
       >
         <TextField
@@ -145,8 +165,7 @@ function NewSecret({
         submitLabel="Continue"
         onCancel={onClose}
         onSubmit={async (field) => {
-          const name = field('name').replace(/^\/+|\/+$/g, '');
-          if (name === '') throw new Error('a secret needs a name');
+          const name = normalizeName(field('name'));
           navigate(buildLink('secrets', [mount.path, ...`${folder}${name}`.split('/')], { edit: 'new' }));
         }}
       >
@@ -161,4 +180,12 @@ function NewSecret({
       </ActionForm>
     </Dialog>
   );
+}
+
+/** Removes the spaces around each segment of a typed name, and the slashes around the name. */
+function normalizeName(text: string): string {
+  const segments = text.split('/').map((segment) => segment.trim());
+  const name = segments.filter((segment) => segment !== '').join('/');
+  if (name === '') throw new Error('a secret needs a name');
+  return name;
 }

@@ -1,23 +1,21 @@
 import { listReferencedNames } from '@lockstep/service/editable-secret';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { ApiError } from '../api/request.ts';
+import { hasStatus } from '../api/request.ts';
 import type { JsonObject } from '../api/fields.ts';
 import {
   buildKvGetCommand,
-  buildKvRollbackCommand,
   readSecretHistory,
   type KvMount,
-  buildKvApiPath,
   buildKvPolicyPath,
   type SecretHistory,
   formatValue,
   type SecretValue as KvValue,
   findSecret,
 } from '../api/kv.ts';
-import { useSession } from '../api/session.ts';
+import { type Session, useSession } from '../api/session.ts';
 import { type QueryState, useQuery } from '../api/use-query.ts';
-import { ConfirmButton } from '../components/confirm-button.tsx';
+import { DeleteLatestButton, DeletePermanentlyButton, RollbackButton, VersionButton } from './secret-actions.tsx';
 import { CopyButton, MaskedValue } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { navigate, buildLink } from '../router.ts';
@@ -27,7 +25,7 @@ import { SecretEditor } from './edit-secret.tsx';
 import { SecretVersionList, type VersionsProps } from './secret-versions.tsx';
 import { canReadReport } from '../api/access-reports.ts';
 import { SecretAccess } from './inventory/path.tsx';
-import { joinStates, type SeenState, unknownState } from '../api/precondition.ts';
+import { joinStates, unknownState } from '../api/precondition.ts';
 
 interface SecretProps {
   readonly mount: KvMount;
@@ -35,48 +33,58 @@ interface SecretProps {
   readonly query: URLSearchParams;
 }
 
-const noHistory: SecretHistory = {
+/** Without access to the metadata, only `current` and `state` may be known. */
+type KnownHistory = SecretHistory & { readonly hasMetadata: boolean };
+
+const noHistory: KnownHistory = {
   versions: [],
   current: 0,
   customMetadata: {},
   nextRotationMs: Number.NaN,
   state: unknownState,
+  hasMetadata: false,
 };
 
 /** Page that shows a secret's masked value, versions and actions. */
 export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
   const { namespace } = useSession();
   const secretLink = buildLink('secrets', [mount.path, ...name.split('/')]);
+  const isEditing = query.has('edit');
   // The editor compares with the latest version, which is the one that it replaces.
-  const version = query.has('edit') ? undefined : Number(query.get('version') ?? 0) || undefined;
-  const { history, value, refresh, reload } = useSecret(mount, name, version);
+  const version = isEditing || !mount.isVersioned ? undefined : Number(query.get('version') ?? 0) || undefined;
+  const { history, value, refresh, reload } = useSecret(mount, name, version, isEditing);
+  const [isSaved, setSaved] = useState(false);
   if (history.kind === 'loading' || value.kind === 'loading') return <LoadingIndicator resource="the secret" />;
   if (history.kind === 'failed') return <ApiErrorNotice error={history.error} resource="this secret" />;
   const info = history.value;
-  const secret = value.kind === 'loaded' && value.value.isLive ? value.value : undefined;
-  const exists = info.versions.length > 0 || value.kind === 'failed' || secret !== undefined;
+  const secret = value.kind === 'loaded' ? value.value : undefined;
+  const exists = info.current > 0 || secret === undefined || secret.isLive || secret.version > 0;
   const isDenied = value.kind === 'failed' && value.error.status === 403;
-  if (query.has('edit') && value.kind === 'failed' && !isDenied)
+  if (isEditing && value.kind === 'failed' && !isDenied)
     return <ApiErrorNotice error={value.error} resource="this value" />;
-  if (query.has('edit'))
+  if (isEditing)
     return (
       <SecretEditor
         mount={mount}
         name={name}
-        secret={
-          value.kind === 'loaded'
-            ? value.value
-            : { fields: {}, references: {}, version: info.current, isLive: true, state: info.state }
-        }
-        isReadable={value.kind === 'loaded'}
+        secret={secret ?? { fields: {}, references: {}, version: info.current, isLive: true, state: info.state }}
+        isReadable={secret !== undefined}
         onDone={() => {
+          setSaved(true);
           reload();
           navigate(secretLink);
         }}
-        onCancel={() => (exists ? navigate(secretLink) : window.history.back())}
+        onCancel={() => {
+          setSaved(false);
+          if (exists) navigate(secretLink);
+          else window.history.back();
+        }}
       />
     );
-  const shown = version ?? info.current;
+  const shown = version ?? (secret?.version || info.current);
+  const isLatest = version === undefined || version === info.current;
+  const target = { mount, name, state: joinStates(info.state, secret?.state ?? unknownState) };
+  const isDeleted = secret?.isLive === false && secret.version > 0 && secret.isDestroyed !== true;
   return (
     <>
       <header class="title">
@@ -85,36 +93,51 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
           {exists && !isDenied ? (
             <CopyButton text={buildKvGetCommand(namespace, mount, name)} label="Copy command" />
           ) : null}
-          {info === noHistory ? null : (
+          {info.hasMetadata ? (
             <EditMetadataButton path={buildKvPolicyPath(mount, 'metadata', name)} onDone={refresh} />
-          )}
+          ) : null}
           <IfAllowed path={buildKvPolicyPath(mount, 'data', name)}>
             <a class="button" href={`${secretLink}?edit=yes`}>
               {exists ? 'Edit' : 'Create'}
             </a>
           </IfAllowed>
-          {exists ? (
-            <DeleteButton
-              mount={mount}
-              name={name}
-              state={joinStates(info.state, value.kind === 'loaded' ? value.value.state : unknownState)}
-              // True only if the latest version is known to be deleted. An unreadable or older version does not count.
-              isDeleted={value.kind === 'loaded' && secret === undefined && shown === info.current}
-              onDone={refresh}
-            />
+          {mount.isVersioned && isLatest && secret?.isLive !== false ? (
+            <DeleteLatestButton {...target} version={shown} onDone={refresh} />
           ) : null}
+          {isDeleted && !info.hasMetadata ? (
+            <VersionButton {...target} version={shown} isDeleted onDone={refresh} />
+          ) : null}
+          {exists || info.hasMetadata ? <DeletePermanentlyButton {...target} /> : null}
         </span>
       </header>
-      {secret !== undefined && shown < info.current ? (
-        <p class="waiting" role="status">
-          This is version {shown}. Clients read version {info.current}, and "Edit" changes that one. To return to
-          version {shown}, run <code>{buildKvRollbackCommand(namespace, mount, name, shown)}</code>
+      {secret?.isLive === true && !isLatest ? (
+        <div class="waiting" role="status">
+          This is version {shown}. "Edit" changes <a href={secretLink}>the latest version</a>
+          {info.current > 0 ? `, which is ${info.current}` : ''}.{' '}
+          {shown < info.current && !info.hasMetadata ? (
+            <RollbackButton {...target} version={shown} current={info.current} />
+          ) : null}
+        </div>
+      ) : null}
+      {isSaved && isDenied ? (
+        <p class="verdict" role="status">
+          The secret is saved.
         </p>
       ) : null}
       {value.kind === 'failed' ? <ApiErrorNotice error={value.error} resource="this value" /> : null}
-      {value.kind === 'loaded' ? <Value secret={secret} version={shown} /> : null}
+      {secret?.isLive === true ? <Value secret={secret} /> : null}
+      {secret?.isLive === false ? <MissingValue secret={secret} requested={version} /> : null}
       <CustomMetadata notes={info.customMetadata} />
-      {exists ? <Details mount={mount} name={name} history={info} shown={shown} onChange={refresh} /> : null}
+      {exists ? (
+        <Details
+          mount={mount}
+          name={name}
+          history={info}
+          shown={shown}
+          isShownLive={secret?.isLive}
+          onChange={refresh}
+        />
+      ) : null}
     </>
   );
 }
@@ -140,26 +163,22 @@ function Details(props: VersionsProps): JSX.Element {
 }
 
 interface SecretQueries {
-  readonly history: QueryState<SecretHistory>;
+  readonly history: QueryState<KnownHistory>;
   readonly value: QueryState<KvValue>;
   readonly refresh: () => void;
   /** Unlike `refresh`, discards the old version at once, so that it cannot be edited. */
   readonly reload: () => void;
 }
 
-function useSecret(mount: KvMount, name: string, version: number | undefined): SecretQueries {
+/** Reads the history and the value together, so that neither is shown beside an older state of the other. */
+function useSecret(mount: KvMount, name: string, version: number | undefined, isEditing: boolean): SecretQueries {
   const session = useSession();
   const [reloadCount, setReloadCount] = useState(0);
-  const [history, refreshHistory] = useQuery(`history ${name} ${reloadCount}`, async (signal) =>
-    // Tolerate a 403, because a user may be allowed to read a secret but not its metadata.
-    mount.isVersioned && session.permissions.can(buildKvPolicyPath(mount, 'metadata', name), 'read')
-      ? await readSecretHistory(session, mount, name, signal).catch(fallbackOnStatus(noHistory, 403, 404))
-      : noHistory,
+  const key = JSON.stringify([name, version, isEditing, reloadCount]);
+  const [history, refreshHistory] = useQuery(key, (signal) =>
+    readKnownHistory(session, mount, name, { shown: version, signal }),
   );
-  const current = history.kind === 'loaded' ? history.value.current : 0;
-  const [value, refreshValue] = useQuery(`value ${name} ${version ?? ''} ${current} ${reloadCount}`, (signal) =>
-    findSecret(session, mount, name, { version, signal }),
-  );
+  const [value, refreshValue] = useQuery(key, (signal) => findSecret(session, mount, name, { version, signal }));
   return {
     history,
     value,
@@ -171,24 +190,47 @@ function useSecret(mount: KvMount, name: string, version: number | undefined): S
   };
 }
 
-function fallbackOnStatus<T>(value: T, ...statuses: readonly number[]): (error: unknown) => T {
-  return (error) => {
-    if (error instanceof ApiError && statuses.includes(error.status)) return value;
-    throw error;
-  };
+/** A user may be allowed to read a secret but not its metadata. A read then tells which version is the latest. */
+async function readKnownHistory(
+  session: Session,
+  mount: KvMount,
+  name: string,
+  { shown, signal }: { readonly shown: number | undefined; readonly signal: AbortSignal },
+): Promise<KnownHistory> {
+  const ignoreAbsence = (error: unknown) => (hasStatus(error, 403, 404) ? undefined : Promise.reject(error));
+  if (mount.isVersioned && session.permissions.can(buildKvPolicyPath(mount, 'metadata', name), 'read')) {
+    const history = await readSecretHistory(session, mount, name, signal).catch(ignoreAbsence);
+    if (history !== undefined) return { ...history, hasMetadata: true };
+  }
+  const latest =
+    shown === undefined ? undefined : await findSecret(session, mount, name, { signal }).catch(ignoreAbsence);
+  return latest === undefined ? noHistory : { ...noHistory, current: latest.version, state: latest.state };
 }
 
-function Value({ secret, version }: { readonly secret: KvValue | undefined; readonly version: number }): JSX.Element {
-  if (secret === undefined)
+function MissingValue(props: { readonly secret: KvValue; readonly requested: number | undefined }): JSX.Element {
+  const { version, isDestroyed } = props.secret;
+  if (version > 0)
     return (
-      <EmptyState title={version === 0 ? 'Secret not found' : `Version ${version} is deleted`}>
+      <EmptyState title={`Version ${version} is ${isDestroyed === true ? 'destroyed' : 'deleted'}`}>
         <p>
-          {version === 0
-            ? 'No secret has been written at this path.'
-            : 'You can undelete it below unless it has been destroyed.'}
+          {isDestroyed === true ? 'Its fields cannot be restored.' : 'Clients cannot read it until it is undeleted.'}
         </p>
       </EmptyState>
     );
+  if (props.requested === undefined)
+    return (
+      <EmptyState title="Secret not found">
+        <p>No secret is stored at this path.</p>
+      </EmptyState>
+    );
+  return (
+    <EmptyState title={`Version ${props.requested} does not exist`}>
+      <p>It was never written, or is no longer kept.</p>
+    </EmptyState>
+  );
+}
+
+function Value({ secret }: { readonly secret: KvValue }): JSX.Element {
   const entries = Object.entries(secret.fields);
   const references = new Map(Object.entries(secret.references));
   if (entries.length === 0) return <EmptyState title="This secret has no fields" />;
@@ -220,39 +262,5 @@ function CustomMetadata({ notes }: { readonly notes: JsonObject }): JSX.Element 
         </li>
       ))}
     </ul>
-  );
-}
-
-interface DeleteButtonProps {
-  readonly mount: KvMount;
-  readonly name: string;
-  readonly isDeleted: boolean;
-  readonly state: SeenState;
-  readonly onDone: () => void;
-}
-
-function DeleteButton({ mount, name, isDeleted, state, onDone }: DeleteButtonProps): JSX.Element {
-  const session = useSession();
-  const isPermanent = isDeleted || !mount.isVersioned;
-  const kind = isDeleted ? 'metadata' : 'data';
-  const path = buildKvPolicyPath(mount, kind, name);
-  return (
-    <IfAllowed path={path} to="delete">
-      <ConfirmButton
-        label="Delete"
-        question={isPermanent ? `Permanently delete ${name}?` : `Delete ${name}?`}
-        {...(isPermanent ? { confirmation: name } : {})}
-        change={{ operation: 'delete', path }}
-        onConfirm={async () => {
-          await session.request(buildKvApiPath(mount, kind, name), { method: 'DELETE', precondition: state });
-          if (isPermanent) navigate(buildLink('secrets', [mount.path, ...name.split('/').slice(0, -1), '']));
-          else onDone();
-        }}
-      >
-        {isPermanent
-          ? 'This deletes the secret with all its versions and metadata. It cannot be undone.'
-          : 'Clients can no longer read the latest version. You can undelete it from the version list.'}
-      </ConfirmButton>
-    </IfAllowed>
   );
 }

@@ -61,7 +61,8 @@ function FoundEnvironments({ selected }: { readonly selected: string | null }): 
   const session = useSession();
   const [query] = useQuery('environments', (signal) => findEnvironments(session, signal));
   if (query.kind === 'loading') return <LoadingIndicator resource="the environments" />;
-  const { groups, isTruncated } = query.kind === 'loaded' ? query.value : { groups: [], isTruncated: false };
+  const { groups, isTruncated, hasUnlisted } =
+    query.kind === 'loaded' ? query.value : { groups: [], isTruncated: false, hasUnlisted: false };
   const paths = groups.find(([first]) => first === selected) ?? groups[0] ?? [];
   const link = ([group = '']: readonly string[]): string => buildLink('environments', [], { group });
   return (
@@ -74,7 +75,7 @@ function FoundEnvironments({ selected }: { readonly selected: string | null }): 
           current={link(paths)}
         />
       ) : null}
-      {groups.length > 0 ? null : (
+      {groups.length > 0 || query.kind === 'failed' ? null : (
         <EmptyState title="No environments found">
           <p>
             Environments are sibling folders or secrets, such as <code>secret/shop/staging</code> and{' '}
@@ -85,6 +86,7 @@ function FoundEnvironments({ selected }: { readonly selected: string | null }): 
       {isTruncated ? (
         <p class="muted">Only the first folders were searched, so there may be other environments.</p>
       ) : null}
+      {hasUnlisted ? <p class="muted">You may not list every folder, so there may be other environments.</p> : null}
       <Comparison key={paths.join()} paths={paths} />
     </>
   );

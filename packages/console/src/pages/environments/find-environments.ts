@@ -25,22 +25,27 @@ interface EnvironmentSearch {
 }
 
 /** Returns groups of paths, from a breadth-first search of the first folders. */
-export async function findEnvironments(session: Session, signal: AbortSignal): Promise<EnvironmentSearch> {
+export async function findEnvironments(
+  session: Session,
+  signal: AbortSignal,
+): Promise<EnvironmentSearch & { readonly hasUnlisted: boolean }> {
   const mounts = (await listKvMounts(session, signal)).filter(({ isVersioned }) => isVersioned);
   const namespaces = await findNamespaces(session, signal);
   let { isTruncated } = namespaces;
+  let hasUnlisted = false;
   const found = [...namespaces.groups, ...groupByStage(mounts.map(({ path }) => `${path}/`))];
   const folders = mounts.map((mount) => ({ mount, folder: '' }));
   for (const [at, { mount, folder }] of folders.entries()) {
     if (at === foldersMax) break;
-    const { names } = await listSecretFolder(session, mount, folder, { signal, limit: namesPerFolderMax });
+    const { names, isListed } = await listSecretFolder(session, mount, folder, { signal, limit: namesPerFolderMax });
+    hasUnlisted ||= !isListed;
     isTruncated ||= names.length >= namesPerFolderMax;
     const groups = groupByStage(names);
     found.push(...groups.map((group) => group.map((name) => `${mount.path}/${folder}${name}`)));
     const others = names.filter((name) => name.endsWith('/') && !groups.flat().includes(name));
     folders.push(...others.map((name) => ({ mount, folder: folder + name })));
   }
-  return { groups: found, isTruncated: isTruncated || folders.length > foldersMax };
+  return { groups: found, isTruncated: isTruncated || folders.length > foldersMax, hasUnlisted };
 }
 
 /** Suggests each KV mount of a group's first namespace. */

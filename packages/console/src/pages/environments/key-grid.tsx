@@ -8,6 +8,9 @@ import { labelEnvironments } from './find-environments.ts';
 import { type Environment, readEnvironmentKeys, type SecretKeys } from './read-keys.ts';
 import { AddSecretDialog, type MissingFields } from '../services/add-secret.tsx';
 import { buildKvPolicyPath } from '../../api/kv.ts';
+import { CheckTime } from '../../components/check-time.tsx';
+import { reloadPage } from '../../router.ts';
+import { CopyFieldButtons } from './copy-field.tsx';
 import { type ComparedValue, CompareValuesButton } from './value-comparison.tsx';
 
 /** Each secret costs one request in each environment. */
@@ -84,6 +87,12 @@ export function KeyGrid({
             {secrets.length === 0 ? null : (
               <Table environments={environments} secrets={secrets} offersValues={offersValues} onAdd={setMissing} />
             )}
+            <div class="buttons">
+              <CheckTime query={query} />
+              <button type="button" class="quiet" onClick={reloadPage}>
+                Check again
+              </button>
+            </div>
           </>
         )}
       </QueryResult>
@@ -131,6 +140,8 @@ function Verdict({ environments, secrets, isPaged }: GridProps & { readonly isPa
   );
 }
 
+type ReadableSecret = ComparedValue & { readonly keys: ReadonlySet<string> };
+
 interface AddProps {
   readonly onAdd: (missing: MissingFields) => void;
 }
@@ -143,10 +154,10 @@ function Table({
 }: GridProps & AddProps & { readonly offersValues: boolean }): JSX.Element {
   const { can } = useSession().permissions;
   const labels = labelEnvironments(environments.map(({ path }) => path));
-  const listReadable = ({ cells }: ComparedSecret): readonly ComparedValue[] =>
+  const listReadable = ({ cells }: ComparedSecret): readonly ReadableSecret[] =>
     cells.flatMap((cell, at) =>
       cell.kind === 'present' && can(buildKvPolicyPath(cell.mount, 'data', cell.path), 'read')
-        ? { label: labels[at] ?? '', mount: cell.mount, path: cell.path }
+        ? { label: labels[at] ?? '', mount: cell.mount, path: cell.path, keys: cell.keys }
         : [],
     );
   const [isFiltered, setFiltered] = useState(false);
@@ -174,7 +185,8 @@ function Table({
             <SecretRows
               key={secret.name}
               {...secret}
-              readable={offersValues ? listReadable(secret) : []}
+              readable={listReadable(secret)}
+              offersValues={offersValues}
               onAdd={onAdd}
             />
           ))}
@@ -189,14 +201,27 @@ function SecretRows({
   cells,
   rows,
   readable,
+  offersValues,
   onAdd,
-}: ComparedSecret & AddProps & { readonly readable: readonly ComparedValue[] }): JSX.Element {
+}: ComparedSecret &
+  AddProps & { readonly readable: readonly ReadableSecret[]; readonly offersValues: boolean }): JSX.Element {
+  const add = (target: NonNullable<SecretKeys['target']>, key: string): void => {
+    const sources = readable.filter(({ keys }) => keys.has(key));
+    onAdd({
+      ...target,
+      fields: [key],
+      allowsEmpty: true,
+      renderSources: (fill) => <CopyFieldButtons field={key} sources={sources} target={target} onCopy={fill} />,
+    });
+  };
   return (
     <tbody>
       <tr>
         <th scope="rowgroup">
           {name || '(this secret)'}
-          {readable.length > 1 ? <CompareValuesButton name={name || 'this secret'} sides={readable} /> : null}
+          {offersValues && readable.length > 1 ? (
+            <CompareValuesButton name={name || 'this secret'} sides={readable} />
+          ) : null}
         </th>
         {cells.map((cell) => {
           const text = cell.kind === 'present' ? formatCount(cell.keys.size, 'key') : appearances[cell.kind].label;
@@ -217,7 +242,7 @@ function SecretRows({
                     type="button"
                     class="quiet"
                     aria-label={`Add ${key} to ${target.mount.path}/${target.path}`}
-                    onClick={() => onAdd({ ...target, fields: [key] })}
+                    onClick={() => add(target, key)}
                   >
                     Add
                   </button>

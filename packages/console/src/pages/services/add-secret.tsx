@@ -4,7 +4,9 @@ import { useLayoutEffect, useState } from 'preact/hooks';
 import { buildKvPolicyPath, type KvMount, findSecret, type SecretValue, writeSecret } from '../../api/kv.ts';
 import { useSession } from '../../api/session.ts';
 import { ActionForm, Dialog } from '../../components/forms.tsx';
-import { rowsToSecret, SecretRows, secretToRows, renderSecretChanges, toSeen } from '../edit-secret.tsx';
+import { SecretRows, renderSecretChanges, toSeen } from '../edit-secret.tsx';
+import { rowsToSecret, secretToRows } from '../secret-rows.ts';
+import type { JsonObject } from '../../api/fields.ts';
 import type { Seen } from '../../api/precondition.ts';
 import { EditStatus } from '../../forms/edit-status.tsx';
 import { useEdit } from '../../forms/use-edit.ts';
@@ -45,6 +47,10 @@ export interface MissingFields {
   readonly mount: KvMount;
   readonly path: string;
   readonly fields: readonly string[];
+  /** An empty value does not satisfy a service, so it is refused by default. */
+  readonly allowsEmpty?: true;
+  /** Renders controls that fill in fields. */
+  readonly renderSources?: (fill: (fields: JsonObject) => void) => JSX.Element;
 }
 
 type AddSecretDialogProps = MissingFields & { readonly onDone: () => void; readonly onClose: () => void };
@@ -87,7 +93,8 @@ function AddFieldsForm(props: AddSecretDialogProps & { readonly secret: SecretVa
     const names = Object.keys(added);
     if (names.length === 0) throw new Error('Enter a field and its value.');
     const empty = names.find((name) => added[name] === '');
-    if (empty !== undefined) throw new Error(`Enter a value for "${empty}", or remove the field.`);
+    if (empty !== undefined && props.allowsEmpty !== true)
+      throw new Error(`Enter a value for "${empty}", or remove the field.`);
     const before = toEditableSecret(stored);
     const existing = names.find((name) => Object.hasOwn(before, name) && before[name] !== null);
     if (existing !== undefined)
@@ -114,6 +121,7 @@ function AddFieldsForm(props: AddSecretDialogProps & { readonly secret: SecretVa
           : 'If the secret exists, it keeps its other fields.'}
       </p>
       <SecretRows mount={mount} rows={edit.input} onChange={(rows) => edit.update(() => rows)} />
+      {props.renderSources?.((fields) => edit.update((rows) => secretToRows({ ...rowsToSecret(rows), ...fields })))}
       <EditStatus edit={edit} renderChanges={renderSecretChanges} />
     </ActionForm>
   );

@@ -9,6 +9,7 @@ import { ActionForm, Dialog, SelectField, TextField } from '../../components/for
 import { MaskedValue } from '../../components/masked-value.tsx';
 import { formatLocalTime } from '../../components/time.tsx';
 import { OnlyCopyDialog } from '../../components/only-copy-dialog.tsx';
+import { useDraft } from '../../forms/use-draft.ts';
 import type { SeenState } from '../../api/precondition.ts';
 
 const roles = [
@@ -19,13 +20,24 @@ const roles = [
 /** Button that adds a person to a team, and shows her invitation if she has no login. */
 export function AddPersonButton(props: {
   readonly team: string;
-  readonly state: SeenState;
+  /** Undefined while the list of people cannot be read. */
+  readonly state: SeenState | undefined;
   readonly onDone: () => void;
 }): JSX.Element {
   const { request } = useSession();
-  const [isOpen, setOpen] = useState(false);
+  const draft = useDraft<{ readonly name: string; readonly role: string }>(`add a person to ${props.team}`);
+  const input = draft.value ?? { name: '', role: 'member' };
+  const [isOpen, setOpen] = useState(draft.value !== undefined);
+  const close = (): void => {
+    draft.set(undefined);
+    setOpen(false);
+  };
   const [added, setAdded] = useState<ApiResponse>();
   const submit = async (field: (name: string) => string): Promise<void> => {
+    if (props.state === undefined) {
+      props.onDone();
+      throw new Error('Nobody was added, because the list of people could not be read. Try again.');
+    }
     const body = { name: field('name').trim(), lead: field('role') === 'lead' };
     // After a refusal, the page shows the current people before the user tries again.
     setAdded(
@@ -33,7 +45,7 @@ export function AddPersonButton(props: {
         props.onDone,
       ),
     );
-    setOpen(false);
+    close();
   };
   return (
     <div>
@@ -41,10 +53,23 @@ export function AddPersonButton(props: {
         Add a person
       </button>
       {isOpen ? (
-        <Dialog title={`Add a person to ${props.team}`} onClose={() => setOpen(false)}>
-          <ActionForm submitLabel="Add" onSubmit={submit} onCancel={() => setOpen(false)}>
-            <TextField name="name" label="Name" hint="If nobody has this name, you get an invitation" required />
-            <SelectField name="role" label="Role" value="member" choices={roles} />
+        <Dialog title={`Add a person to ${props.team}`} onClose={close}>
+          <ActionForm submitLabel="Add" onSubmit={submit} onCancel={close}>
+            <TextField
+              name="name"
+              label="Name"
+              hint="If nobody has this name, you get an invitation"
+              value={input.name}
+              onInput={(name) => draft.set({ ...input, name })}
+              required
+            />
+            <SelectField
+              name="role"
+              label="Role"
+              value={input.role}
+              onChange={(role) => draft.set({ ...input, role })}
+              choices={roles}
+            />
           </ActionForm>
         </Dialog>
       ) : null}

@@ -5,6 +5,7 @@ import { listHosts, listServices, readServiceHealth } from '../../api/services.t
 import { useSession } from '../../api/session.ts';
 import type { ListedTeam } from '../../api/teams.ts';
 import { useQuery } from '../../api/use-query.ts';
+import { CheckTime } from '../../components/check-time.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { Disclosure } from '../../forms/generated-form.tsx';
 import { buildLink } from '../../router.ts';
@@ -94,9 +95,12 @@ export function EnvironmentCards({ team, requestable, onRequested }: CardsProps)
     );
   };
   return (
-    <div class="side-by-side team-environments">
-      {Object.entries(team.environments).map(([environment, { open }]) => renderCard(environment, open))}
-    </div>
+    <>
+      <div class="side-by-side team-environments">
+        {Object.entries(team.environments).map(([environment, { open }]) => renderCard(environment, open))}
+      </div>
+      <CheckTime query={services} />
+    </>
   );
 }
 

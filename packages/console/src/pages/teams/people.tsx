@@ -12,6 +12,7 @@ import { RemovalDialog } from './removal.tsx';
 import { NoItems } from '../../components/notices.tsx';
 import { unknownState } from '../../api/precondition.ts';
 
+const pollIntervalMs = 30_000;
 const kindNotes = { person: '', group: 'external group', invitation: 'invited' } as const;
 
 /** Lists a team's people, and lets a lead add and remove them. */
@@ -19,8 +20,10 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
   const { request, permissions } = useSession();
   const mayList = permissions.can(getPeoplePath(team.name, 'list'), 'read');
   const mayChange = permissions.can(getPeoplePath(team.name, 'remove'), 'update');
-  const [query, refresh] = useQuery(String(mayList), async (signal) =>
-    mayList ? await listPeople(request, team.name, signal) : { value: [], state: unknownState },
+  const [query, refresh] = useQuery(
+    String(mayList),
+    async (signal) => (mayList ? await listPeople(request, team.name, signal) : { value: [], state: unknownState }),
+    pollIntervalMs,
   );
   const state = query.kind === 'loaded' ? query.value.state : unknownState;
   const [leaving, setLeaving] = useState<TeamPerson>();
@@ -60,7 +63,7 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
         }
       </QueryResult>
       {mayChange && query.kind !== 'loading' ? (
-        <AddPersonButton team={team.name} state={state} onDone={refresh} />
+        <AddPersonButton team={team.name} state={query.kind === 'loaded' ? state : undefined} onDone={refresh} />
       ) : null}
       {leaving === undefined ? null : (
         <ConfirmDialog
@@ -74,7 +77,7 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
         >
           {leaving.kind === 'invitation'
             ? 'The invitation stops working.'
-            : 'Access to the team ends now, with its database accounts. A login that only this team uses is deleted, which cannot be undone.'}
+            : 'Access to the team ends now, with its database accounts and certificates. A login that only this team uses is deleted, which cannot be undone.'}
         </ConfirmDialog>
       )}
       {removal === undefined ? null : (

@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import { useSession } from '../../api/session.ts';
 import { readExposures } from '../../api/teams.ts';
 import { useQuery } from '../../api/use-query.ts';
+import { formatCount } from '../../components/count.ts';
 import { Dialog } from '../../components/forms.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { Warnings } from '../../components/response-fields.tsx';
@@ -29,6 +30,16 @@ export function RemovalDialog({ team, removal, onClose }: RemovalProps): JSX.Ele
   const outcome = groups.length > 0 ? `Removed ${name} from ${team}` : `${name} is not listed in ${team}`;
   return (
     <Dialog title={id === '' ? `Withdrew the invitation of ${name}` : outcome} onClose={onClose}>
+      {removal.ended_requests > 0 ? (
+        <p>Ended {formatCount(removal.ended_requests, 'request')} for temporary access.</p>
+      ) : null}
+      {removal.revoked_leases > 0 ? <p>Revoking {formatCount(removal.revoked_leases, 'lease')}.</p> : null}
+      {removal.revoked_certificates > 0 ? (
+        <p>Revoked {formatCount(removal.revoked_certificates, 'certificate')}.</p>
+      ) : null}
+      {removal.may_have_more_certificates ? (
+        <p>There may be more certificates. The cluster is revoking any that it finds.</p>
+      ) : null}
       {removal.is_login_deleted ? <p>The login is deleted.</p> : null}
       {id !== '' && invitations.length > 0 ? <p>The invitations of {invitations.join(', ')} have ended.</p> : null}
       {id === '' ? null : <Exposures team={team} id={id} />}

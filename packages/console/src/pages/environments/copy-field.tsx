@@ -1,0 +1,58 @@
+import { listReferencedNames, toEditableSecret } from '@lockstep/service/editable-secret';
+import { parseOwnedPath } from '@lockstep/service/team-names';
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import type { JsonObject } from '../../api/fields.ts';
+import { buildKvPolicyPath, findSecret } from '../../api/kv.ts';
+import { type Session, useSession } from '../../api/session.ts';
+import { ActionButton } from '../../components/action.tsx';
+import type { ComparedValue } from './value-comparison.tsx';
+
+interface CopyFieldProps {
+  readonly field: string;
+  readonly sources: readonly ComparedValue[];
+  readonly target: Pick<ComparedValue, 'mount' | 'path'>;
+  /** Receives the field in the form of `toEditableSecret`. */
+  readonly onCopy: (fields: JsonObject) => void;
+}
+
+/** Buttons that fill in a field from another environment. A value is read only when its button is selected. */
+export function CopyFieldButtons({ field, sources, target, onCopy }: CopyFieldProps): JSX.Element {
+  const session = useSession();
+  const [note, setNote] = useState('');
+  const copy = async (source: ComparedValue): Promise<void> => {
+    setNote('');
+    const { fields, references, version } = await findSecret(session, source.mount, source.path);
+    if (!Object.hasOwn(fields, field)) throw new Error(`${source.label} no longer has the field ${field}.`);
+    // As in `kv copy --field`: the value would bring those of other fields, and the template could redirect the target's.
+    if (Object.hasOwn(references, field)) {
+      const others = listReferencedNames(references[field] ?? '').join(', ');
+      throw new Error(`Nothing was copied, because ${field} follows ${others}. Enter its value or reference here.`);
+    }
+    onCopy(toEditableSecret({ fields: { [field]: fields[field] }, references: {} }));
+    const isExposed = isOpen(session, source) === true && isOpen(session, target) === false;
+    setNote(
+      `Filled in from version ${version} in ${source.label}.${isExposed ? ' Every member can read that source.' : ''}`,
+    );
+  };
+  return (
+    <>
+      <div class="buttons">
+        {sources.map((source) => (
+          <ActionButton key={source.label} onAction={() => copy(source)}>
+            Copy from {source.label}
+          </ActionButton>
+        ))}
+      </div>
+      <p class="muted" role="status">
+        {note}
+      </p>
+    </>
+  );
+}
+
+/** Returns undefined for a secret outside the environments of the visible teams. */
+function isOpen({ teams }: Session, { mount, path }: CopyFieldProps['target']): boolean | undefined {
+  const owner = parseOwnedPath(buildKvPolicyPath(mount, 'data', path));
+  return owner && teams.find(({ name }) => name === owner.team)?.environments[owner.environment]?.open;
+}

@@ -1,0 +1,245 @@
+// Tests the everyday jobs with secrets, as an administrator and as users with narrow policies.
+import type { JsonObject } from '@lockstep/console/api/fields';
+import type { Page } from 'playwright-core';
+import { expect } from 'vitest';
+import { hire } from '../integration/access/team-people/people.fixture.ts';
+import { prepareNamespace, rule } from '../integration/workloads/services/team.fixture.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
+import { grantPolicy } from '../support/tenants.fixture.ts';
+import { logIn, logOut } from './browser.ts';
+import { findButton, open, setUpTwoUsers, type TwoUsers } from './two-users.ts';
+
+const browserTest = setUpTwoUsers(async (node) => {
+  await prepareNamespace(node.client);
+  await node.data('POST', 'sys/mounts/kv1', { type: 'kv' });
+});
+
+async function put(node: TestNode, name: string, ...versions: readonly JsonObject[]): Promise<void> {
+  for (const data of versions) await node.data('POST', `kv2/data/${name}`, { data });
+}
+
+const readFields = async (node: TestNode, path: string): Promise<unknown> => (await node.data('GET', path))['data'];
+
+async function switchUser({ page, node }: TwoUsers, name: string, policy: string): Promise<void> {
+  await logOut(page);
+  await open(page, '#/tools');
+  await logIn(page, (await grantPolicy(node.client, name, policy)).token);
+}
+
+async function search(page: Page, text: string): Promise<string[]> {
+  await page.getByLabel('Find a secret').fill(text);
+  await page.keyboard.press('Enter');
+  await page.getByRole('heading', { name: text.trim().replace(/^\//, '') }).waitFor();
+  await page.getByText(/\d found/).waitFor();
+  return await page.locator('main .row .name').allInnerTexts();
+}
+
+browserTest('compares versions in view, rolls back, and names the author', async ({ page, node }) => {
+  await put(node, 'undo', ...Array.from({ length: 9 }, (_, at) => ({ A: `v${at + 1}` })));
+  await page.setViewportSize({ width: 1000, height: 500 });
+  await open(page, '#/secrets/kv2/undo');
+  await findButton(page, 'Compare with version 8').click();
+  const box = await page.getByRole('row', { name: /^A .* changed/ }).boundingBox();
+  expect(box!.y + box!.height).toBeLessThanOrEqual(500);
+  await findButton(page, 'Roll back to version 2').click();
+  await findButton(page.getByRole('dialog'), 'Roll back').click();
+  await page.locator('.versions [aria-current]', { hasText: /Version 10.*by ada/ }).waitFor();
+  expect(await readFields(node, 'kv2/data/undo')).toEqual({ A: 'v2' });
+
+  await page.getByRole('link', { name: 'Version 3' }).click();
+  await page.getByText('This is version 3').waitFor();
+  expect(await findButton(page, 'Delete latest version').count()).toBe(0);
+  await node.data('POST', 'kv2/rollback/undo', { version: 3 });
+  await page.getByRole('link', { name: 'undo', exact: true }).click();
+  await page.locator('.versions [aria-current]', { hasText: 'Version 11' }).waitFor();
+  await findButton(page, 'Delete latest version').click();
+  await page.getByRole('dialog', { name: 'Delete version 11 of undo?' }).waitFor();
+});
+
+browserTest('shows a scheduled deletion, and the limit on versions that holds', async ({ page, node }) => {
+  await node.data('POST', 'sys/mounts/timed', { type: 'kv-v2' });
+  await node.data('POST', 'timed/config', { max_versions: 50, delete_version_after: '72h' });
+  await node.data('POST', 'timed/data/app', { data: { A: '1' } });
+  await open(page, '#/secrets/timed/app');
+  await page.getByText('will be deleted in').waitFor();
+  expect(await page.locator('.versions button').allInnerTexts()).toEqual(['Delete']);
+  await findButton(page, 'Edit metadata').click();
+  await page.getByLabel('Max versions', { exact: true }).fill('2');
+  await findButton(page, 'Save').click();
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  await page.getByText(/max_versions.*50|50.*max_versions/).waitFor();
+});
+
+browserTest('stores what was meant, and imports files as the CLI does', async ({ page, node }) => {
+  await put(node, 'typed', { PEM: 'a\r\nb\r\n', MIXED: 'a\r\nb\nc', KEPT: 'a\n', ENTER: '', WANTED: '' });
+  await open(page, '#/secrets/kv2/typed?edit=yes');
+  await page.getByLabel('Value of PEM').fill('a\nc\n');
+  await page.getByLabel('Value of WANTED').fill('x\n');
+  await page.getByLabel('Store the line break').check();
+  await page.getByLabel('Value of ENTER').fill('x\n');
+  await findButton(page, 'Add a field').click();
+  await page.getByLabel('Field', { exact: true }).last().fill('NAME ');
+  await page.getByLabel('Value of NAME').fill('x ');
+  await page.getByText('The value ends with a space').waitFor();
+  const choose = async (buffer: Buffer): Promise<void> =>
+    await page.getByLabel('Or choose a file').setInputFiles({ name: '.env', mimeType: 'text/plain', buffer });
+  const files = {
+    BOM: Buffer.from('\ufeffBOM=päss\r\n'),
+    LE: Buffer.from('\ufeffLE=päss\r\n', 'utf16le'),
+    BE: Buffer.from('\ufeffBE=päss\r\n', 'utf16le').swap16(),
+  };
+  for (const [name, buffer] of Object.entries(files)) {
+    await findButton(page, 'Paste .env').click();
+    await choose(Buffer.from('PW=päss', 'latin1'));
+    await page.getByRole('alert').getByText('UTF-8').waitFor();
+    await choose(buffer);
+    await expect.poll(() => page.getByLabel('Content').inputValue()).toContain(name);
+    await findButton(page, 'Import').click();
+  }
+  await findButton(page, 'Save as version 2').click();
+  await page.getByRole('link', { name: 'Edit' }).waitFor();
+  expect(await readFields(node, 'kv2/data/typed')).toEqual({
+    PEM: 'a\r\nc\r\n',
+    MIXED: 'a\r\nb\nc',
+    KEPT: 'a\n',
+    ENTER: 'x',
+    WANTED: 'x\n',
+    NAME: 'x ',
+    BOM: 'päss',
+    LE: 'päss',
+    BE: 'päss',
+  });
+});
+
+browserTest('tells the states of a version apart without its metadata', async (users) => {
+  const { page, node } = users;
+  await put(users.node, 'plain/app', { A: '1' }, { A: '2' }, { A: '3' });
+  await node.data('POST', 'kv2/destroy/plain/app', { versions: [2] });
+  await node.data('DELETE', 'kv2/data/plain/app');
+  await switchUser(users, 'plain', rule('kv2/data/plain/*', 'read update'));
+  const texts = {
+    '': 'Version 3 is deleted',
+    '?version=2': 'Version 2 is destroyed',
+    '?version=99': 'Version 99 does not exist',
+    '?version=1': 'the latest version, which is 3',
+  };
+  for (const [query, text] of Object.entries(texts)) {
+    await open(page, `#/secrets/kv2/plain/app${query}`);
+    await page.getByText(text).waitFor();
+  }
+  await findButton(page, 'Roll back to version 1').click();
+  await findButton(page.getByRole('dialog'), 'Roll back').click();
+  await page.getByText('This is version 1').waitFor({ state: 'detached' });
+  expect(await readFields(node, 'kv2/data/plain/app')).toEqual({ A: '1' });
+});
+
+browserTest('asks a write-only user before it replaces fields that she cannot see', async (users) => {
+  const { page, node } = users;
+  await put(node, 'write-only/app', { OLD: '1' });
+  await node.data('POST', 'kv1/write-only/app', { OLD: '1' });
+  await switchUser(
+    users,
+    'writer',
+    rule('kv2/data/write-only/*', 'create update') + rule('kv1/write-only/*', 'create update'),
+  );
+  const save = async (path: string): Promise<void> => {
+    await open(page, `#/secrets/${path}?edit=yes`);
+    await page.getByLabel('Field', { exact: true }).fill('NEW');
+    await findButton(page, 'Save').click();
+  };
+  for (const [mount, read] of Object.entries({
+    kv2: () => readFields(node, 'kv2/data/write-only/app'),
+    kv1: () => node.data('GET', 'kv1/write-only/app'),
+  })) {
+    await save(`${mount}/write-only/app`);
+    await page.getByLabel('Replace the fields that I cannot see').check();
+    expect(await read()).toEqual({ OLD: '1' });
+    await findButton(page, 'Save').click();
+    await page.getByText('The secret is saved').waitFor();
+    expect(await read()).toEqual({ NEW: '' });
+  }
+  await save('kv2/write-only/new');
+  await page.getByText('The secret is saved').waitFor();
+  expect(await readFields(node, 'kv2/data/write-only/new')).toEqual({ NEW: '' });
+});
+
+browserTest('finds pasted paths and metadata, and says what it did not search', async (users) => {
+  const { page, node } = users;
+  for (const name of ['found/a/db', 'found/b/db']) {
+    await put(node, name, { A: '1' });
+    await node.data('POST', `kv2/metadata/${name}`, { custom_metadata: { owner: 'finance' } });
+  }
+  await node.data('POST', 'kv1/deep/er/ledger', { A: '1' });
+  expect(await search(page, ' /kv2/data/found/a/db ')).toEqual(['kv2/found/a/db']);
+  expect(await search(page, 'LEDGER')).toEqual(['kv1/deep/er/ledger']);
+  await switchUser(
+    users,
+    'finder',
+    rule('kv2/metadata/found/a/*', 'read list') + rule('kv2/metadata/found/b/*', 'list'),
+  );
+  expect(await search(page, 'finance')).toEqual(['kv2/found/a/db']);
+  await page.getByText('The custom metadata of 1 secret was not searched').waitFor();
+  expect(await search(page, 'absent')).toEqual([]);
+  await page.getByText('No match in what you may search').waitFor();
+});
+
+browserTest('reads a large folder in pages, and searches it on the server', async ({ page, node }) => {
+  await Promise.all(Array.from({ length: 230 }, (_, at) => put(node, `large/s${1_000 + at}`, { A: '1' })));
+  const rows = page.locator('main .row');
+  await open(page, '#/secrets/kv2/large/');
+  for (const count of [100, 200]) {
+    await expect.poll(() => rows.count()).toBe(count);
+    await findButton(page, 'Show more').press('Enter');
+  }
+  await page.getByLabel('Filter names').waitFor();
+  expect(new Set(await rows.allInnerTexts()).size).toBe(230);
+  expect(await search(page, 'large/s1')).toHaveLength(200);
+  await page.getByText('More than 200 found').waitFor();
+  await open(page, '#/secrets/kv2/large/');
+  await page.getByLabel('Search this folder').fill('s1229');
+  const urls: string[] = [];
+  page.on('request', (request) => urls.push(request.url()));
+  await page.keyboard.press('Enter');
+  await page.getByRole('link', { name: 'kv2/large/s1229' }).waitFor();
+  expect(urls.filter((url) => url.includes('/metadata/'))).toHaveLength(1);
+});
+
+browserTest("copies a field on a team's page, and keeps the input of a dialog", async ({ page, node }) => {
+  await node.data('POST', 'sys/teams/shop', {});
+  const mia = await hire(node.client, 'mia');
+  const data = { PORT: 80, EMPTY: 'x', KEY: 'k', URL: 'k' };
+  await node.data('POST', 'secret/data/shop/dev/web', { data, references: { URL: '${KEY}' } });
+  await node.data('POST', 'secret/data/shop/production/web', { data: { KEY: 'p' } });
+  await open(page, '#/teams/shop');
+  await page.reload();
+  const add = (key: string): Promise<void> => findButton(page, `Add ${key} to secret/shop/production/web`).click();
+  const save = async (key: string): Promise<void> => {
+    await findButton(page, 'Save').click();
+    await findButton(page, `Add ${key} to secret/shop/production/web`).waitFor({ state: 'detached' });
+  };
+  await add('PORT');
+  await findButton(page, 'Copy from dev').click();
+  await page.getByText('Every member can read that source').waitFor();
+  await save('PORT');
+  await add('EMPTY');
+  await save('EMPTY');
+  await add('URL');
+  await findButton(page, 'Copy from dev').click();
+  await page.getByRole('alert').getByText('URL follows KEY').waitFor();
+  await findButton(page, 'Cancel').click();
+  expect(await readFields(node, 'secret/data/shop/production/web')).toEqual({ KEY: 'p', PORT: 80, EMPTY: '' });
+
+  await findButton(page, 'Add a person').click();
+  await page.getByRole('textbox', { name: 'Name' }).fill('sam');
+  await open(page, '#/tools');
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  await open(page, '#/teams/shop');
+  expect(await page.getByRole('textbox', { name: 'Name' }).inputValue()).toBe('sam');
+  await findButton(page, 'Cancel').click();
+
+  await node.data('POST', 'pki/roles/shop-dev', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+  await mia.write('pki/issue/shop-dev', { common_name: 'web.example.com' });
+  await findButton(page, 'Remove mia').click();
+  await findButton(page, 'Remove').click();
+  await page.getByText('Revoked 1 certificate.').waitFor();
+});
