@@ -279,15 +279,16 @@ async function submitNewPassword(page: Page, password: string, repeated = passwo
   await page.keyboard.press('Enter');
 }
 
-browserTest('pages and filters a folder of 10,000 secrets', async (page) => {
+browserTest('pages and searches a folder of 10,000 secrets', async (page) => {
   await node.call('POST', 'sys/mounts/team', { body: { type: 'kv', options: { version: '2' } } });
   await fillFolder('team/data/devices', 10_000);
   await logOut(page);
   await logIn(page, node.rootToken);
   await page.evaluate("location.hash = '#/secrets/team/devices/'");
-  await page.getByRole('button', { name: /Show 400 more of 9,600/ }).waitFor();
-  await page.getByLabel('Filter names').fill('device-0777');
-  await page.getByText('10 match').waitFor();
+  await page.getByRole('button', { name: 'Show more' }).waitFor();
+  await page.getByLabel('Search this folder').fill('device-0777');
+  await page.keyboard.press('Enter');
+  await page.getByText('10 found').waitFor();
   await page.getByRole('link', { name: 'device-07770' }).click();
   await page.getByRole('heading', { level: 1, name: 'device-07770' }).waitFor();
 });

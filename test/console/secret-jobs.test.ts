@@ -50,7 +50,7 @@ browserTest('compares versions in view, rolls back, and names the author', async
   await page.getByText('This is version 3').waitFor();
   expect(await findButton(page, 'Delete latest version').count()).toBe(0);
   await node.data('POST', 'kv2/rollback/undo', { version: 3 });
-  await page.getByRole('link', { name: 'undo', exact: true }).click();
+  await page.getByLabel('Breadcrumb').getByText('undo').click();
   await page.locator('.versions [aria-current]', { hasText: 'Version 11' }).waitFor();
   await findButton(page, 'Delete latest version').click();
   await page.getByRole('dialog', { name: 'Delete version 11 of undo?' }).waitFor();

@@ -24,7 +24,7 @@ export function CopyFieldButtons({ field, sources, target, onCopy }: CopyFieldPr
     setNote('');
     const { fields, references, version } = await findSecret(session, source.mount, source.path);
     if (!Object.hasOwn(fields, field)) throw new Error(`${source.label} no longer has the field ${field}.`);
-    // As in `kv copy --field`: the value would bring those of other fields, and the template could redirect the target's.
+    // As in `kv copy --field`: the value contains other fields, and the template could redirect the target's.
     if (Object.hasOwn(references, field)) {
       const others = listReferencedNames(references[field] ?? '').join(', ');
       throw new Error(`Nothing was copied, because ${field} follows ${others}. Enter its value or reference here.`);
