@@ -298,6 +298,8 @@ describe("a developer with only her team's policy", () => {
     await page.getByLabel('Value of password').fill('made-up');
     await write('secret/data/shop/mail', { data: { user: 'changed', port: 25 } });
     await press(page, 'Save');
+    await page.getByRole('alert').getByText('someone else has changed user').waitFor();
+    await press(page, 'Save');
     await waitForRow(getRegion(page, 'Secrets'), /MAIL_PASSWORD OK$/);
     expect(await readSecret('shop/mail')).toEqual({ user: 'changed', port: 25, password: 'made-up' });
     await press(page, 'Add the secret: secret/shop/gone');

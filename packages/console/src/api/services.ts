@@ -13,7 +13,8 @@ import type {
   ServiceSummary,
 } from '@lockstep/reports/service-reports';
 import { formatRepository, listPlaceGroups } from '@lockstep/reports/service-place';
-import { asStringArray } from './fields.ts';
+import { asObject, asObjectArray, asString, asStringArray, type JsonObject } from './fields.ts';
+import type { Seen, SeenState } from './precondition.ts';
 import { ApiError, type Requester } from './request.ts';
 
 export type ListedService = ServiceSummary & { readonly name: string };
@@ -41,12 +42,60 @@ export async function listServices(
   }
 }
 
-export async function readService(request: Requester, name: string, signal: AbortSignal): Promise<Service> {
-  return (await request(getServicePath(name), { signal })).data as Service;
+export async function readService(request: Requester, name: string, signal?: AbortSignal): Promise<Seen<Service>> {
+  const { data, state } = await request(getServicePath(name), { signal });
+  return { value: data as Service, state };
+}
+
+/** Omits the members of a stored service that the server has added. */
+export function pickDefinition(service: Partial<ServiceDefinition>): JsonObject {
+  const { owner, runs_on, env_from, env, require, files, allow, peers, identity, rollout } = service;
+  const fields: Record<keyof ServiceDefinition, unknown> = {
+    owner,
+    runs_on,
+    env_from,
+    env,
+    require,
+    files,
+    allow,
+    peers,
+    identity,
+    rollout,
+  };
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+}
+
+export async function replaceService(
+  request: Requester,
+  name: string,
+  definition: JsonObject,
+  precondition: SeenState,
+): Promise<void> {
+  await request(getServicePath(name), { method: 'POST', precondition, body: definition });
+}
+
+export async function deleteService(request: Requester, name: string, precondition: SeenState): Promise<void> {
+  await request(getServicePath(name), { method: 'DELETE', precondition });
+}
+
+/** Returns a version of a service from its history, or undefined if it is no longer kept. */
+export async function findServiceVersion(
+  request: Requester,
+  name: string,
+  version: number,
+  signal?: AbortSignal,
+): Promise<{ readonly definition: unknown; readonly author: string } | undefined> {
+  const { data } = await request('sys/history', { query: { path: `sys/services/${name}` }, signal });
+  const found = asObjectArray(data['versions']).find((entry) => entry['version'] === version);
+  return found && { definition: found['data'], author: asString(asObject(found['author'])['name']) };
 }
 
 /** Creates a service. The server refuses the request if the name is in use. */
-export async function createService(request: Requester, name: string, definition: ServiceDefinition): Promise<Service> {
+export async function createService(
+  request: Requester,
+  name: string,
+  definition: Partial<ServiceDefinition>,
+): Promise<Service> {
   // A slash would select another route.
   if (!/^[a-z\d-]+$/.test(name)) throw new Error('The name must consist of lower-case letters, digits and hyphens.');
   return (await request(getServicePath(name), { method: 'POST', precondition: 'create', body: definition }))

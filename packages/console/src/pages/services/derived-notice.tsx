@@ -11,7 +11,7 @@ export function DerivedNotice({ path }: { readonly path: string }): JSX.Element 
   const isReadable = name !== '' && permissions.can(`sys/services/${name}`, 'read');
   const [query] = useQuery(
     path,
-    async (signal) => isReadable && (await readService(request, name, signal)).derived.includes(path),
+    async (signal) => isReadable && (await readService(request, name, signal)).value.derived.includes(path),
   );
   return query.kind === 'loaded' && query.value ? (
     <p class="verdict late" role="note">

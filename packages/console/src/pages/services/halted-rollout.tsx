@@ -3,7 +3,6 @@ import { describeRolloutChange, listRolloutChanges, type RolloutChange } from '@
 import type { RolloutStatus } from '@lockstep/reports/rollout-status';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { asObjectArray } from '../../api/fields.ts';
 import { buildKvApiPath, buildKvPolicyPath } from '../../api/kv.ts';
 import { type Session, useSession } from '../../api/session.ts';
 import { toApiError } from '../../api/use-query.ts';
@@ -11,6 +10,7 @@ import { ConfirmDialog } from '../../components/confirm-button.tsx';
 import { ActionButton } from '../../components/action.tsx';
 import { type SeenState, unknownState } from '../../api/precondition.ts';
 import { readState } from '../../api/request.ts';
+import { findServiceVersion, replaceService } from '../../api/services.ts';
 
 interface HaltedRolloutProps {
   readonly name: string;
@@ -92,11 +92,10 @@ function planRollback(
   const description = `version ${from} of ${path ?? 'the definition'}`;
   if (path === undefined) {
     const servicePath = `sys/services/${name}`;
-    const run = async (precondition: SeenState): Promise<unknown> => {
-      const { data } = await request('sys/history', { query: { path: servicePath } });
-      const definition = asObjectArray(data['versions']).find(({ version }) => version === from)?.['data'];
+    const run = async (precondition: SeenState): Promise<void> => {
+      const definition = (await findServiceVersion(request, name, from))?.definition;
       if (!isJsonObject(definition)) throw new Error('that version is no longer kept');
-      return await request(servicePath, { method: 'POST', precondition, body: { ...definition, cas: to } });
+      await replaceService(request, name, { ...definition, cas: to }, precondition);
     };
     return permissions.can(servicePath, 'update')
       ? { description, readState: () => readState(request, servicePath), run }

@@ -14,6 +14,7 @@ import { Snippet } from './delivery.tsx';
 import { SelfEnrollment } from './self-enrollment.tsx';
 import { formatServiceState } from '@lockstep/reports/service-state';
 import { IfAllowed } from '../../components/if-allowed.tsx';
+import { CheckTime } from '../../components/check-time.tsx';
 
 const columns: Columns<EnrolledHost> = {
   Host: ({ name, state }) => (
@@ -33,18 +34,23 @@ const columns: Columns<EnrolledHost> = {
   'Last contact': ({ last_contact_time: time, state }) => <LastContact time={time} isSilent={state === 'silent'} />,
 };
 
+const refreshIntervalMs = 30_000;
+
 export function HostsPage(): JSX.Element {
   const { request, namespace } = useSession();
-  const [query] = useQuery('hosts', (signal) => listHosts(request, signal));
+  const [query] = useQuery('hosts', (signal) => listHosts(request, signal), refreshIntervalMs);
   return (
     <>
-      <h1>Hosts</h1>
+      <header class="title">
+        <h1>Hosts</h1>
+        <CheckTime query={query} />
+      </header>
       <QueryResult query={query} resource="the hosts">
         {(items) => (
           <>
             <PagedTable
               title="In this namespace"
-              empty="No host has been invited, or has enrolled itself."
+              empty="No host that you may see has been invited, or has enrolled itself."
               source={{ items, total: items.length }}
               columns={columns}
             />

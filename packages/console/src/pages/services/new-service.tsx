@@ -8,6 +8,8 @@ import { Breadcrumbs } from '../../components/navigation.tsx';
 import { buildLink, navigate } from '../../router.ts';
 import { ServiceYaml } from './definition.tsx';
 import { useDraft } from '../../forms/use-draft.ts';
+import { Details } from './details.tsx';
+import { buildSources, emptyRow, type SourceRow, SourceRows } from './source-rows.tsx';
 
 /** The text of each input, by name. */
 type Draft = { readonly [name: string]: string };
@@ -41,7 +43,9 @@ function Created({ service }: { readonly service: Service }): JSX.Element {
           Add its definition to your cluster files. Otherwise <code>lockstep apply --prune</code> can delete it.
         </p>
       </div>
-      <ServiceYaml name={service.name} definition={service} />
+      <Details>
+        <ServiceYaml name={service.name} definition={service} />
+      </Details>
       <a class="button" href={buildLink('services', [service.name])}>
         Check the service
       </a>
@@ -51,8 +55,10 @@ function Created({ service }: { readonly service: Service }): JSX.Element {
 
 function ServiceForm(props: { readonly owner: string; readonly onCreated: (created: Service) => void }): JSX.Element {
   const { request, permissions } = useSession();
-  const unsaved = useDraft<{ readonly draft: Draft; readonly rows: readonly number[] }>(`new service ${props.owner}`);
-  const { draft, rows } = unsaved.value ?? { draft: { owner: props.owner, kind: 'hosts' }, rows: [0] };
+  const unsaved = useDraft<{ readonly draft: Draft; readonly rows: readonly SourceRow[] }>(
+    `new service ${props.owner}`,
+  );
+  const { draft, rows } = unsaved.value ?? { draft: { owner: props.owner, kind: 'hosts' }, rows: [emptyRow] };
   const { name = '', kind = '' } = draft;
   const set = (key: string, value: string): void => unsaved.set({ rows, draft: { ...draft, [key]: value.trim() } });
   const renderInput = (input: Input): JSX.Element => (
@@ -67,7 +73,14 @@ function ServiceForm(props: { readonly owner: string; readonly onCreated: (creat
   const patterns = permissions.listGranted('sys/services/', 'create');
   const nameHint =
     patterns.length === 0 || patterns.includes('*') ? 'Such as shop-orders' : `Allowed: ${patterns.join(', ')}`;
-  const { definition, problem } = buildDefinition(draft, rows);
+  const { sources, problem } = buildSources(rows);
+  // The server derives the owner and the hosts of a team's service from its name.
+  const hasPlace = kind !== 'hosts' || (draft['hosts'] ?? '') !== '';
+  const definition: Partial<ServiceDefinition> = {
+    ...(draft['owner'] ? { owner: draft['owner'] } : {}),
+    ...(hasPlace ? { runs_on: buildPlace(draft) } : {}),
+    ...sources,
+  };
   return (
     <div class="new-service">
       <ActionForm
@@ -85,7 +98,9 @@ function ServiceForm(props: { readonly owner: string; readonly onCreated: (creat
       >
         <div class="side-by-side">
           {renderInput({ name: 'name', label: 'Name', hint: nameHint, required: true })}
-          {renderInput({ name: 'owner', label: 'Owner', hint: 'The group of your team', required: true })}
+          <Details>
+            {renderInput({ name: 'owner', label: 'Owner', hint: "A group. A team's service needs none" })}
+          </Details>
           <SelectField
             name="kind"
             label="Runs on"
@@ -95,11 +110,7 @@ function ServiceForm(props: { readonly owner: string; readonly onCreated: (creat
           />
           {listPlaceInputs(kind).map(renderInput)}
         </div>
-        <SecretRows
-          rows={rows}
-          renderInput={renderInput}
-          onAdd={() => unsaved.set({ draft, rows: [...rows, rows.length] })}
-        />
+        <SourceRows rows={rows} onChange={(changed) => unsaved.set({ draft, rows: changed })} />
       </ActionForm>
       {problem === undefined ? (
         <ServiceYaml name={name || 'NAME'} definition={definition} />
@@ -111,7 +122,8 @@ function ServiceForm(props: { readonly owner: string; readonly onCreated: (creat
 }
 
 function listPlaceInputs(kind: string): readonly Input[] {
-  if (kind === 'hosts') return [{ name: 'hosts', label: 'Host groups', hint: 'Separated by commas', required: true }];
+  if (kind === 'hosts')
+    return [{ name: 'hosts', label: 'Host groups', hint: "Separated by commas. A team's service has a default" }];
   const mount = { name: 'mount', label: 'Auth mount', hint: `By default, ${kind === 'kubernetes' ? kind : 'jwt'}` };
   if (kind === 'kubernetes')
     return [{ name: 'account', label: 'Service account', hint: 'NAMESPACE/NAME', required: true }, mount];
@@ -125,26 +137,6 @@ function listPlaceInputs(kind: string): readonly Input[] {
   ];
 }
 
-/** The server validates the definition. `problem` names only input that a definition cannot express. */
-function buildDefinition(
-  draft: Draft,
-  rows: readonly number[],
-): { readonly definition: ServiceDefinition; readonly problem: string | undefined } {
-  const entries = rows.map((row) => [draft[`variable${row}`] ?? '', draft[`path${row}`] ?? ''] as const);
-  const whole = entries.flatMap(([variable, path]) => (variable === '' && path !== '' ? path : []));
-  const named = entries.filter(([variable]) => variable !== '');
-  const repeated = named.map(([variable]) => variable).find((variable, at, all) => all.indexOf(variable) < at);
-  return {
-    definition: {
-      owner: draft['owner'] ?? '',
-      runs_on: buildPlace(draft),
-      ...(whole.length === 0 ? {} : { env_from: whole }),
-      ...(named.length === 0 ? {} : { env: Object.fromEntries(named) }),
-    },
-    problem: repeated === undefined ? undefined : `The variable ${repeated} appears twice. Rename one.`,
-  };
-}
-
 function buildPlace(draft: Draft): ServicePlace {
   const { kind, hosts = '', account = '', repository = '' } = draft;
   const pick = (...names: readonly string[]): Draft =>
@@ -155,30 +147,4 @@ function buildPlace(draft: Draft): ServicePlace {
   const events = draft['events']?.match(/[^\s,]+/g);
   const job = { repository, ...pick('branch', 'tag', 'environment'), ...(events && { events }) };
   return { ...(kind === 'github' ? { github: job } : { gitlab: job }), ...pick('mount') };
-}
-
-function SecretRows(props: {
-  readonly rows: readonly number[];
-  readonly renderInput: (input: Input) => JSX.Element;
-  readonly onAdd: () => void;
-}): JSX.Element {
-  const { rows, renderInput, onAdd } = props;
-  return (
-    <>
-      <h2>Secrets</h2>
-      <small>
-        A field, such as <code>secret/shop/stripe#key</code>, becomes one variable. A whole secret or database role
-        gives one for each field, with the variable as an optional prefix.
-      </small>
-      <div class="side-by-side">
-        {rows.flatMap((row) => [
-          renderInput({ name: `path${row}`, label: `Path ${row + 1}` }),
-          renderInput({ name: `variable${row}`, label: `Variable ${row + 1}` }),
-        ])}
-      </div>
-      <button type="button" class="quiet" onClick={onAdd}>
-        Add a path
-      </button>
-    </>
-  );
 }

@@ -3,7 +3,7 @@ import type { Service, ServiceCheck, ServiceFile } from '@lockstep/reports/servi
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { asObject, asString } from '../../api/fields.ts';
-import { checkService, describePlace, readService, readServiceStatus } from '../../api/services.ts';
+import { checkService, describePlace, findServiceVersion, readService, readServiceStatus } from '../../api/services.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { Breadcrumbs } from '../../components/navigation.tsx';
@@ -18,7 +18,13 @@ import { DeliveryLines } from './delivery.tsx';
 import { Credentials, Denials, Instances } from './status.tsx';
 import { HaltedRollout } from './halted-rollout.tsx';
 import { CheckTime } from '../../components/check-time.tsx';
+import type { Seen } from '../../api/precondition.ts';
+import { ServiceActions } from './change-service.tsx';
+import { Details, useTeamView } from './details.tsx';
 
+/** A check connects to the service's databases. */
+const checkIntervalMs = 30_000;
+/** Agents report some seconds after a repair. */
 const recheckIntervalMs = 5_000;
 
 /** Page that shows whether a service gets what it needs, where it runs, and how to deliver its secrets. */
@@ -29,14 +35,14 @@ export function ServicePage({ name }: { readonly name: string }): JSX.Element {
     <>
       <Breadcrumbs links={[{ name: 'Services', href: buildLink('services') }]} current={name} />
       <QueryResult query={service} resource="this service">
-        {(value) => <ServiceDetails service={value} onRefresh={refresh} />}
+        {(value) => <ServiceDetails seen={value} onRefresh={refresh} />}
       </QueryResult>
     </>
   );
 }
 
-function ServiceDetails(props: { readonly service: Service; readonly onRefresh: () => void }): JSX.Element {
-  const { service } = props;
+function ServiceDetails(props: { readonly seen: Seen<Service>; readonly onRefresh: () => void }): JSX.Element {
+  const service = props.seen.value;
   const { name } = service;
   const { request } = useSession();
   const [check, refreshCheck] = useQuery(name, (signal) => checkService(request, name, signal));
@@ -47,14 +53,21 @@ function ServiceDetails(props: { readonly service: Service; readonly onRefresh: 
     refreshCheck();
     refreshStatus();
   };
-  // Agents report some seconds after a repair. A failed refresh would close the dialog of a secret that is still
-  // missing.
   const [hasRepaired, setRepaired] = useState(false);
+  const onRepaired = (): void => {
+    setRepaired(true);
+    refresh();
+  };
   useEffect(() => {
-    if (!hasRepaired || check.kind !== 'loaded' || check.value.ok) return undefined;
-    if (check.value.steps.some((step) => step.missing_secret !== undefined)) return undefined;
-    const timer = setTimeout(refresh, recheckIntervalMs);
-    return () => clearTimeout(timer);
+    if (check.kind === 'loading' || (check.kind === 'loaded' ? check.isOverdue : check.error.status === 403))
+      return undefined;
+    const isRecovering = hasRepaired && check.kind === 'loaded' && !check.value.ok;
+    // A refresh could remove the part of the page that has opened a dialog.
+    const poll = (): void => {
+      if (document.querySelector('dialog[open]') === null) refresh();
+    };
+    const timer = setInterval(poll, isRecovering ? recheckIntervalMs : checkIntervalMs);
+    return () => clearInterval(timer);
   }, [hasRepaired, check]);
   return (
     <>
@@ -65,6 +78,7 @@ function ServiceDetails(props: { readonly service: Service; readonly onRefresh: 
           <button type="button" class="quiet" onClick={refresh}>
             Check again
           </button>
+          <ServiceActions seen={props.seen} onChange={onRepaired} />
         </span>
       </header>
       <Summary service={service} />
@@ -72,39 +86,39 @@ function ServiceDetails(props: { readonly service: Service; readonly onRefresh: 
         <HaltedRollout key={rollout.newest.id} name={name} rollout={rollout} onChange={refresh} />
       ) : null}
       <QueryResult query={check} resource="the check">
-        {(value) => (
-          <CheckResult
-            check={value}
-            onChange={() => {
-              setRepaired(true);
-              refresh();
-            }}
-          />
-        )}
+        {(value) => <CheckResult check={value} onChange={onRepaired} />}
       </QueryResult>
       <QueryResult query={status} resource="the status">
         {(value) => <Denials status={value} />}
       </QueryResult>
       <Secrets service={service} check={check.kind === 'loaded' ? check.value : undefined} />
       {status.kind === 'loaded' ? <Instances service={service} status={status.value} /> : null}
-      {status.kind === 'loaded' ? <Credentials service={service} status={status.value} /> : null}
       <DeliveryLines service={service} />
-      <ServiceYaml name={name} definition={service} />
+      <Details>
+        {status.kind === 'loaded' ? <Credentials service={service} status={status.value} /> : null}
+        <ServiceYaml name={name} definition={service} />
+      </Details>
     </>
   );
 }
 
 function Summary({ service }: { readonly service: Service }): JSX.Element {
-  const { owner, runs_on: runsOn, version, updated_time: updatedTime, peers = [] } = service;
+  const { name, owner, runs_on: runsOn, version, updated_time: updatedTime, peers = [] } = service;
   const place = describePlace(runsOn);
+  const { request } = useSession();
+  const isTeamView = useTeamView();
+  const [history] = useQuery(`${name} ${version}`, (signal) => findServiceVersion(request, name, version, signal));
+  const author = history.kind === 'loaded' ? (history.value?.author ?? '') : '';
   return (
     <p class="notes">
-      <span>
-        Owner{' '}
-        <b>
-          <PrincipalLink path={`identity/group/name/${owner}`} name={owner} />
-        </b>
-      </span>
+      {isTeamView ? null : (
+        <span>
+          Owner{' '}
+          <b>
+            <PrincipalLink path={`identity/group/name/${owner}`} name={owner} />
+          </b>
+        </span>
+      )}
       <span>
         {place.kind} <b>{place.name}</b>
       </span>
@@ -121,6 +135,12 @@ function Summary({ service }: { readonly service: Service }): JSX.Element {
       )}
       <span>
         Version <b>{version}</b>, changed <RelativeTime time={updatedTime} />
+        {author === '' ? null : (
+          <>
+            {' '}
+            by <bdi>{author}</bdi>
+          </>
+        )}
       </span>
     </p>
   );

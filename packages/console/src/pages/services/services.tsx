@@ -11,13 +11,18 @@ import {
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { formatCount } from '../../components/count.ts';
-import { EmptyState, ErrorMessage } from '../../components/notices.tsx';
+import { EmptyState, ErrorMessage, NoItems } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { buildLink, type HashRoute } from '../../router.ts';
 import { ResultLabel } from './check.tsx';
 import { NewServicePage } from './new-service.tsx';
 import { ServicePage } from './service.tsx';
+import { CheckTime } from '../../components/check-time.tsx';
+import { IfAllowed } from '../../components/if-allowed.tsx';
+import { useTeamView } from './details.tsx';
+
+const refreshIntervalMs = 30_000;
 
 /** Renders `#/services` and `#/services/NAME`. */
 export function ServicesPage({ parts: [name = ''], query }: HashRoute): JSX.Element {
@@ -27,16 +32,21 @@ export function ServicesPage({ parts: [name = ''], query }: HashRoute): JSX.Elem
 
 function ServiceListPage(): JSX.Element {
   const { request } = useSession();
-  const [query] = useQuery('services', (signal) => listServices(request, signal));
-  const owner = query.kind === 'loaded' ? query.value?.find((service) => service.is_own)?.owner : undefined;
+  const [query] = useQuery('services', (signal) => listServices(request, signal), refreshIntervalMs);
+  const isTeamView = useTeamView();
+  // The name of a team's service determines its owner.
+  const owner =
+    query.kind === 'loaded' && !isTeamView ? query.value?.find((service) => service.is_own)?.owner : undefined;
   return (
     <>
       <header class="title">
         <h1>Services</h1>
         {query.kind === 'loading' ? null : (
-          <a class="button" href={buildLink('services', [], { new: 'yes', owner: owner ?? '' })}>
-            New service
-          </a>
+          <IfAllowed path="sys/services/" to="create">
+            <a class="button" href={buildLink('services', [], { new: 'yes', owner: owner ?? '' })}>
+              New service
+            </a>
+          </IfAllowed>
         )}
       </header>
       <QueryResult query={query} resource="the services">
@@ -83,7 +93,9 @@ const columns: Columns<Row> = {
 
 function ServiceTables({ services }: { readonly services: readonly ListedService[] }): JSX.Element {
   const { request } = useSession();
-  const [query, refresh] = useQuery('health', (signal) => readServiceHealth(request, { signal }));
+  const [query, refresh] = useQuery('health', (signal) => readServiceHealth(request, { signal }), refreshIntervalMs);
+  const { Owner: _owner, ...teamColumns } = columns;
+  const shownColumns = useTeamView() ? teamColumns : columns;
   const health = query.kind === 'loaded' ? query.value : undefined;
   useEffect(() => {
     if (health?.pending === true) refresh();
@@ -98,7 +110,7 @@ function ServiceTables({ services }: { readonly services: readonly ListedService
         const { result = query.kind === 'loading' ? undefined : 'unchecked', message = '' } = results.get(name) ?? {};
         return { name, owner, place: describePlace(place), result, message };
       });
-    return <PagedTable title={title} source={{ items, total: items.length }} columns={columns} />;
+    return <PagedTable title={title} source={{ items, total: items.length }} columns={shownColumns} />;
   };
   return (
     <>
@@ -109,6 +121,7 @@ function ServiceTables({ services }: { readonly services: readonly ListedService
           </strong>
         </p>
       )}
+      <CheckTime query={query} />
       <ErrorMessage text={query.kind === 'failed' ? `The services were not checked: ${query.error.message}` : ''} />
       {renderTable('My services', true)}
       {renderTable(services.some((service) => service.is_own) ? 'Other services' : 'In this namespace', false)}
@@ -120,18 +133,15 @@ function ServiceTables({ services }: { readonly services: readonly ListedService
 function Unavailable(): JSX.Element {
   return (
     <EmptyState title="Services are not available">
-      <p>Your policies do not allow listing them.</p>
+      <p>You may not list them, or this node does not support them.</p>
     </EmptyState>
   );
 }
 
 function FirstService(): JSX.Element {
   return (
-    <EmptyState title="You have no services here yet">
-      <p>
-        A service names its owner group, where it runs and the secrets that it needs. Lockstep derives its policy and
-        its login role.
-      </p>
-    </EmptyState>
+    <NoItems noun="services that you may see" reason="none">
+      <p>A service names where a program runs and the secrets that it needs. Lockstep derives its access.</p>
+    </NoItems>
   );
 }
