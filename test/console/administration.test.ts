@@ -133,6 +133,7 @@ async function setUpDatabase(page: Page): Promise<string> {
   await press(page, 'Get credentials');
   const password = await copy(page, 'the password');
   const user = await page.locator('.given code').first().innerText();
+  await closeOnlyCopy(page);
   const client = new pg.Client({ host: '127.0.0.1', port, database: 'postgres', user, password });
   await client.connect();
   const { rows } = await client.query("SELECT current_user AS name, pg_has_role('pg_monitor', 'member') AS granted");
@@ -341,10 +342,8 @@ describe('pages', () => {
   browserTest('list leases for the documented administrator policy', async (page) => {
     await call('POST', 'auth/people/login/ada', { password: 'lovelace-1815' });
     await follow(page, 'Credentials');
-    await page
-      .getByRole('link', { name: /^auth\// })
-      .first()
-      .waitFor();
+    await follow(page, 'Of tokens');
+    await page.getByText('auth/people/login/ada/').first().waitFor();
     expect(await page.getByRole('alert').count()).toBe(0);
   });
 

@@ -240,6 +240,7 @@ describe('other pages', () => {
     await open(page, '#/credentials');
     await page.getByRole('button', { name: 'Get credentials' }).click();
     await page.getByRole('button', { name: 'Show the password' }).waitFor();
+    await closeOnlyCopy(page);
     const lease = page.getByRole('listitem').filter({ hasText: 'database/creds/app/' });
     await open(page, '#/credentials?below=database/creds/app/');
     await lease.getByRole('button', { name: 'Renew' }).click();

@@ -7,7 +7,7 @@ const exemptPaths = {
   login:
     /^auth\/.+\/(login|auth_url|renew-self|revoke-self)(\/|$)|^sys\/(console\/session|mfa\/validate|users\/.+\/accept)$|\/(authorize|totp\/generate)$/,
   issuance: /\/(issue|try)\/|^sys\/(access-requests|wrapping\/wrap)$/,
-  'unique-id': /^sys\/(leases\/(renew|revoke)$|access-requests\/|wrapping\/)|^[^/]+\/revoke$/,
+  'unique-id': /^sys\/(leases\/(renew$|revoke($|\/))|access-requests\/|wrapping\/)|^[^/]+\/revoke$/,
   operation: /^sys\/(containment\/|unseal$|cluster\/transfer$)|\/rotate-role\//,
   // The plugin of plugins.test.ts.
   uncheckable: /^auth\/staff\/users\//,

@@ -9,7 +9,7 @@ import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { enableDatabaseEngine, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import type { Browser, Page } from 'playwright-core';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { findChromium, logIn, logOut, openBrowser, openConsolePage } from './browser.ts';
+import { closeOnlyCopy, findChromium, logIn, logOut, openBrowser, openConsolePage } from './browser.ts';
 import { seedAccess } from './seed-access.ts';
 import { seedAdministration, seedCluster } from './seed-cluster.ts';
 import { owner, seedEnvironments, seedServices, startHost } from './seed-services.ts';
@@ -115,7 +115,7 @@ const developerShots: readonly Shot[] = [
   { name: 'developer-unlisted', hash: '#/secrets/team/shop/', ready: 'Name of the secret' },
   { name: 'developer-find', hash: '#/find?q=key', ready: 'found among' },
   { name: 'developer-denied', hash: '#/secrets/secret/billing/stripe', ready: 'You do not have access' },
-  { name: 'developer-certificates', hash: '#/certificates', ready: 'Your policies' },
+  { name: 'developer-certificates', hash: '#/certificates', ready: 'You may not see' },
   { name: 'developer-credentials', hash: '#/credentials', ready: 'database/app' },
 ];
 /** Pages of a member of a team that owns services. Only the first three are documented. */
@@ -241,6 +241,7 @@ async function describeService(page: Page): Promise<void> {
 
 async function getCredentials(page: Page): Promise<void> {
   await click(page, 'Get credentials');
+  await closeOnlyCopy(page);
   await page.getByText('database/creds/app/').first().waitFor();
 }
 

@@ -1,6 +1,7 @@
-import { ApiError } from './request.ts';
+import { ApiError, encodePath, hasStatus, type Requester } from './request.ts';
 import { type JsonObject, asObject, asStringArray, asNumber, asString } from './fields.ts';
 import type { Session } from './session.ts';
+import type { ItemPage, PageRequest } from './use-pages.ts';
 
 export interface Certificate {
   readonly serial: string;
@@ -13,9 +14,6 @@ export interface Certificate {
   readonly revokedMs: number;
   readonly pem: string;
 }
-
-/** Maximum certificates fetched per query. Users search by name to find the rest. */
-export const certificatePageSize = 1_000;
 
 export async function listMountsByType(
   session: Session,
@@ -38,36 +36,38 @@ export async function listKeys(session: Session, path: string, signal?: AbortSig
   }
 }
 
-export interface CertificateFilter {
-  readonly name: string;
-  /** Expiry window, such as `90d`. Empty for no limit. */
-  readonly within: string;
-}
+/** A search covers all stored certificates. `within`, such as `90d`, selects those that expire in that time. */
+export type CertificateFilter = { readonly search: string } | { readonly within: string };
 
-/** Lists stored, unexpired certificates, earliest expiry first. */
 export async function listCertificates(
-  session: Session,
+  request: Requester,
   mount: string,
-  { name, within }: CertificateFilter,
-  signal?: AbortSignal,
-): Promise<readonly Certificate[]> {
-  const query = {
-    list: 'true',
-    limit: certificatePageSize,
-    expires_after: '0s',
-    ...(within === '' ? {} : { expires_before: within }),
-    ...(name === '' ? {} : { name }),
-  };
+  filter: CertificateFilter,
+  { signal, ...page }: PageRequest,
+): Promise<ItemPage<Certificate>> {
+  const criteria = 'search' in filter ? filter : { expires_after: '0s', expires_before: filter.within };
+  const query = { list: 'true', ...criteria, ...page };
   try {
-    const { data } = await session.request(`${mount}/certs/detailed`, { query, signal });
-    const found = Object.entries(asObject(data['key_info'])).map(([serial, info]) =>
-      parseCertificate(serial, asObject(info)),
-    );
-    return found.sort((a, b) => a.untilMs - b.untilMs);
+    // The only warning says that more pages follow.
+    const { data } = await request(encodePath(`${mount}/certs/detailed`), { query, signal, showsOwnWarnings: true });
+    return {
+      items: Object.entries(asObject(data['key_info'])).map(([serial, info]) =>
+        parseCertificate(serial, asObject(info)),
+      ),
+      nextAfter: asString(data['next_after']) || undefined,
+    };
   } catch (error) {
-    if (error instanceof ApiError && error.status === 404) return [];
+    if (hasStatus(error, 404)) return { items: [], nextAfter: undefined };
     throw error;
   }
+}
+
+export async function revokeCertificate(request: Requester, mount: string, serial: string): Promise<void> {
+  await request(encodePath(`${mount}/revoke`), {
+    method: 'POST',
+    precondition: { exempt: 'unique-id' },
+    body: { serial_number: serial },
+  });
 }
 
 function parseCertificate(serial: string, info: JsonObject): Certificate {

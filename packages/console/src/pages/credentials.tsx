@@ -8,11 +8,12 @@ import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { MaskedValue } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
-import { ExpiryBar } from '../components/time.tsx';
+import { ExpiryBar, formatLocalTime } from '../components/time.tsx';
 import { buildLink, type HashRoute } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
 import { LeaseList } from './leases.tsx';
 import { ActionButton } from '../components/action.tsx';
+import { OnlyCopyDialog } from '../components/only-copy-dialog.tsx';
 
 /** Page for database credentials and leases. */
 export function CredentialsPage({ query }: HashRoute): JSX.Element {
@@ -38,16 +39,20 @@ export function CredentialsPage({ query }: HashRoute): JSX.Element {
             <RoleRow
               key={`${role.mount}/${role.action}/${role.name}`}
               role={role}
-              onIssued={() => setRefreshCount(refreshCount + 1)}
+              onIssued={() => setRefreshCount((count) => count + 1)}
             />
           ))}
         </ul>
       ) : null}
-      <IfAllowed path="sys/leases/lookup/" to="list">
-        <LeaseList refreshCount={refreshCount} prefix={query.get('below') ?? ''} />
-      </IfAllowed>
+      <LeaseList refreshCount={refreshCount} prefix={query.get('below') ?? ''} />
     </>
   );
+}
+
+interface Issued {
+  readonly role: string;
+  readonly answer: ApiResponse;
+  readonly atMs: number;
 }
 
 function RoleRow({
@@ -58,11 +63,13 @@ function RoleRow({
   readonly onIssued: () => void;
 }): JSX.Element {
   const session = useSession();
-  const [issued, setIssued] = useState<{ readonly answer: ApiResponse; readonly atMs: number }>();
+  const [issued, setIssued] = useState<Issued>();
   const [typedName, setTypedName] = useState('');
+  const role = isNamePattern(name) ? typedName : name;
   const get = async (): Promise<void> => {
-    const response = await session.request(encodePath(`${mount}/${action}/${isNamePattern(name) ? typedName : name}`));
-    setIssued({ answer: response, atMs: Date.now() });
+    setIssued(undefined);
+    const answer = await session.request(encodePath(`${mount}/${action}/${role}`));
+    setIssued({ role, answer, atMs: Date.now() });
     onIssued();
   };
   return (
@@ -84,18 +91,30 @@ function RoleRow({
       <ActionButton isReady={!isNamePattern(name) || typedName !== ''} onAction={get}>
         Get credentials
       </ActionButton>
-      {issued === undefined ? null : <IssuedCredentials {...issued} />}
+      {action === 'static-creds' && issued?.role === role ? <IssuedCredentials {...issued} /> : null}
+      {action === 'static-creds' || issued === undefined ? null : (
+        <NewAccountDialog issued={issued} onClose={() => setIssued(undefined)} />
+      )}
     </li>
   );
 }
 
-function IssuedCredentials({
-  answer: { data, leaseSeconds },
-  atMs,
-}: {
-  readonly answer: ApiResponse;
-  readonly atMs: number;
-}): JSX.Element {
+function NewAccountDialog({ issued, onClose }: { readonly issued: Issued; readonly onClose: () => void }): JSX.Element {
+  const { data } = issued.answer;
+  return (
+    <OnlyCopyDialog
+      title={`New account of ${issued.role}`}
+      fileName={`${asString(data['username'])}.json`}
+      text={`${JSON.stringify(data, undefined, 2)}\n`}
+      onClose={onClose}
+    >
+      <p>The password cannot be shown again. Copy or download it before you close this dialog.</p>
+      <IssuedCredentials {...issued} />
+    </OnlyCopyDialog>
+  );
+}
+
+function IssuedCredentials({ answer: { data, leaseSeconds }, atMs }: Issued): JSX.Element {
   return (
     <dl class="fields given">
       <div>
@@ -117,7 +136,12 @@ function IssuedCredentials({
             <ExpiryBar fromMs={atMs} untilMs={atMs + leaseSeconds * 1000} />
           </dd>
         </div>
-      ) : null}
+      ) : (
+        <div>
+          <dt>Read at</dt>
+          <dd>{formatLocalTime(atMs, 'medium')}</dd>
+        </div>
+      )}
     </dl>
   );
 }

@@ -28,14 +28,15 @@ export function ExpiryHistogram({
     <figure class="histogram">
       <div class="columns" role="group" aria-label={`Certificates expiring in the next ${days} days`}>
         {columns.map(({ fromMs, untilMs, count }, index) => {
-          const isChosen = chosen?.fromMs === fromMs;
+          // The columns move with the time, and the chosen range does not.
+          const isChosen = chosen !== undefined && Math.abs(chosen.fromMs - fromMs) < (untilMs - fromMs) / 2;
           const when = `${formatDay(fromMs)}${untilMs - fromMs > 1.5 * dayMs ? ` to ${formatDay(untilMs - 1)}` : ''}`;
           return (
             <button
               key={index}
               type="button"
               class={index < columns.length / 10 ? 'soon' : undefined}
-              disabled={count === 0}
+              disabled={count === 0 && !isChosen}
               aria-pressed={isChosen}
               aria-label={`${count} on ${when}`}
               title={`${count} on ${when}`}

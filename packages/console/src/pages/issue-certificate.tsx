@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type JsonObject, asStringArray, asString } from '../api/fields.ts';
+import { type JsonObject, asNumber, asStringArray, asString } from '../api/fields.ts';
 import { isNamePattern } from '../api/permissions.ts';
 import { listCertificateRoles } from '../api/roles.ts';
 import { useSession } from '../api/session.ts';
@@ -11,6 +11,33 @@ import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/noti
 import { IfAllowed } from '../components/if-allowed.tsx';
 import { buildMountLink } from './mounts/mount-list.tsx';
 import { OnlyCopyDialog } from '../components/only-copy-dialog.tsx';
+import { encodePath } from '../api/request.ts';
+import { formatLocalTime } from '../components/time.tsx';
+import { useDraft } from '../forms/use-draft.ts';
+
+/** The text of each input, by name. */
+type Draft = { readonly [name: string]: string };
+
+const getDraftKey = (mount: string): string => `issue ${mount}`;
+
+/** Opens the dialog, also by itself if it has unsaved input. It renders nothing if the token may not issue. */
+export function IssueCertificateButton(props: { readonly mount: string; readonly onClose?: () => void }): JSX.Element {
+  const { mount } = props;
+  const draft = useDraft<Draft>(getDraftKey(mount));
+  const [isOpen, setOpen] = useState(draft.value !== undefined);
+  const close = (): void => {
+    setOpen(false);
+    props.onClose?.();
+  };
+  return (
+    <IfAllowed path={`${mount}/issue/`}>
+      <button type="button" onClick={() => setOpen(true)}>
+        Issue
+      </button>
+      {isOpen ? <IssueCertificateDialog mount={mount} onClose={close} /> : null}
+    </IfAllowed>
+  );
+}
 
 export function IssueCertificateDialog({
   mount,
@@ -37,37 +64,60 @@ export function IssueCertificateDialog({
         </EmptyState>
       ) : null}
       {roles.kind === 'loaded' && roles.value.length > 0 ? (
-        <ActionForm
-          submitLabel="Issue"
-          onCancel={onClose}
-          onSubmit={async (field) => {
-            const body = {
-              common_name: field('common_name'),
-              alt_names: field('alt_names'),
-              ...(field('ttl') === '' ? {} : { ttl: field('ttl') }),
-            };
-            setIssued(
-              (
-                await session.request(`${mount}/issue/${encodeURIComponent(field('role'))}`, {
-                  method: 'POST',
-                  precondition: { exempt: 'issuance' },
-                  body,
-                })
-              ).data,
-            );
-          }}
-        >
-          {roles.value.some(isNamePattern) ? (
-            <TextField name="role" label="Role" hint={`Allowed: ${roles.value.join(', ')}`} isMono required />
-          ) : (
-            <SelectField name="role" label="Role" choices={roles.value.map((role) => ({ value: role, label: role }))} />
-          )}
-          <TextField name="common_name" label="Name" isMono required autoFocus />
-          <TextField name="alt_names" label="Alternative names" hint="Separated by commas" isMono />
-          <TextField name="ttl" label="TTL" hint="For example, 72h. Leave empty for the role's default" />
-        </ActionForm>
+        <IssueForm mount={mount} roles={roles.value} onIssued={setIssued} onCancel={onClose} />
       ) : null}
     </Dialog>
+  );
+}
+
+interface IssueFormProps {
+  readonly mount: string;
+  readonly roles: readonly string[];
+  readonly onIssued: (issued: JsonObject) => void;
+  readonly onCancel: () => void;
+}
+
+function IssueForm({ mount, roles, onIssued, onCancel }: IssueFormProps): JSX.Element {
+  const { request } = useSession();
+  const draft = useDraft<Draft>(getDraftKey(mount));
+  const set = (name: string, text: string): void => draft.set({ ...draft.get(), [name]: text });
+  const bind = (name: string) => ({
+    name,
+    value: draft.value?.[name] ?? '',
+    onInput: (text: string) => set(name, text),
+  });
+  const issue = async (field: (name: string) => string): Promise<void> => {
+    const entries = ['common_name', 'alt_names', 'ip_sans', 'ttl'].map((name) => [name, field(name).trim()] as const);
+    const { data } = await request(`${encodePath(mount)}/issue/${encodeURIComponent(field('role').trim())}`, {
+      method: 'POST',
+      precondition: { exempt: 'issuance' },
+      body: Object.fromEntries(entries.filter(([, text]) => text !== '')),
+    });
+    draft.set(undefined);
+    onIssued(data);
+  };
+  const cancel = (): void => {
+    draft.set(undefined);
+    onCancel();
+  };
+  return (
+    <ActionForm submitLabel="Issue" onCancel={cancel} onSubmit={issue}>
+      {roles.some(isNamePattern) ? (
+        <TextField {...bind('role')} label="Role" hint={`Allowed: ${roles.join(', ')}`} isMono required />
+      ) : (
+        <SelectField
+          name="role"
+          label="Role"
+          value={draft.value?.['role'] ?? ''}
+          choices={roles.map((role) => ({ value: role, label: role }))}
+          onChange={(role) => set('role', role)}
+        />
+      )}
+      <TextField {...bind('common_name')} label="Name" isMono required autoFocus />
+      <TextField {...bind('alt_names')} label="Alternative names" hint="Separated by commas" isMono />
+      <TextField {...bind('ip_sans')} label="IP addresses" hint="Separated by commas" isMono />
+      <TextField {...bind('ttl')} label="TTL" hint="For example, 72h. Leave empty for the role's default" />
+    </ActionForm>
   );
 }
 
@@ -94,6 +144,10 @@ function IssuedCertificateDialog({
           <dd>
             <code class="value">{asString(issued['serial_number'])}</code>
           </dd>
+        </div>
+        <div>
+          <dt>Expires</dt>
+          <dd>{formatLocalTime(asNumber(issued['expiration']) * 1000)}</dd>
         </div>
         <div>
           <dt>Private key</dt>

@@ -7,16 +7,22 @@ import { EmptyState, ErrorMessage } from '../components/notices.tsx';
 import { QueryResult } from '../components/query-result.tsx';
 import { formatLocalTime, useNow } from '../components/time.tsx';
 import { buildLink } from '../router.ts';
+import { CheckTime } from '../components/check-time.tsx';
+
+const refreshIntervalMs = 30_000;
 
 /** Shows the issuers of a PKI or SPIFFE mount on a common time axis, with the next step of their rotation. */
 export function IssuersView({ mount, type }: { readonly mount: string; readonly type: 'pki' | 'spiffe' }): JSX.Element {
   const session = useSession();
-  const [query] = useQuery(`issuers ${mount}`, async (signal) => ({
-    ...(await (type === 'pki' ? listIssuers : listSpiffeIssuers)(session.request, mount, signal)),
-    rotation: session.permissions.can(`${mount}/rotation`, 'read')
-      ? await readRotation(session.request, mount, signal)
-      : undefined,
-  }));
+  const mayReadRotation = session.permissions.can(`${mount}/rotation`, 'read');
+  const [query] = useQuery(
+    `issuers ${mount}`,
+    async (signal) => ({
+      ...(await (type === 'pki' ? listIssuers : listSpiffeIssuers)(session.request, mount, signal)),
+      rotation: mayReadRotation ? await readRotation(session.request, mount, signal) : undefined,
+    }),
+    refreshIntervalMs,
+  );
   return (
     <QueryResult query={query} resource="the issuers">
       {({ issuers, omitted, rotation }) => (
@@ -34,6 +40,8 @@ export function IssuersView({ mount, type }: { readonly mount: string; readonly 
             <Timeline issuers={issuers} rotation={rotation} />
           )}
           {omitted > 0 ? <p class="muted">{omitted.toLocaleString()} more issuers are not shown.</p> : null}
+          {mayReadRotation ? null : <p class="muted">You may not see whether this CA rotates.</p>}
+          <CheckTime query={query} />
         </>
       )}
     </QueryResult>

@@ -1,211 +1,170 @@
 import type { JSX } from 'preact';
-import { asObject, asString, type JsonObject } from '../api/fields.ts';
-import { listMounts } from '../api/mounts.ts';
-import { listKeys } from '../api/pki.ts';
-import { encodePath, hasStatus } from '../api/request.ts';
-import { type Session, useSession } from '../api/session.ts';
-import { toApiError, useQuery } from '../api/use-query.ts';
-import { LoadingIndicator, ApiErrorNotice, NoItems } from '../components/notices.tsx';
-import { ExpiryBar } from '../components/time.tsx';
-import { buildLink } from '../router.ts';
-import { IfAllowed } from '../components/if-allowed.tsx';
-import { getEntityPath, PrincipalLink } from '../reports/links.tsx';
+import { useState } from 'preact/hooks';
+import {
+  findRevocationPath,
+  type Lease,
+  renewLease,
+  revokeLease,
+  searchLeases,
+  tokenLeasePrefix,
+} from '../api/leases.ts';
+import { useSession } from '../api/session.ts';
+import { usePages } from '../api/use-pages.ts';
 import { ActionButton } from '../components/action.tsx';
+import { CheckTime } from '../components/check-time.tsx';
 import { ConfirmButton } from '../components/confirm-button.tsx';
+import { NoItems } from '../components/notices.tsx';
+import { QueryResult } from '../components/query-result.tsx';
+import { SearchBox } from '../components/search-box.tsx';
+import { ExpiryBar } from '../components/time.tsx';
+import { getEntityPath, PrincipalLink } from '../reports/links.tsx';
+import { buildLink } from '../router.ts';
 
-interface Lease {
-  readonly id: string;
-  readonly fromMs: number;
-  readonly untilMs: number;
-  readonly isRenewable: boolean;
-  /** The database user or serial number, or empty. */
-  readonly credentialName: string;
-  readonly holder: JsonObject;
-}
-
-/** Maximum leases shown per folder, because each needs its own lookup request. */
-const leaseLookupsMax = 50;
-
-interface LeaseListing {
-  readonly folders: readonly string[];
-  readonly leases: readonly Lease[];
-  readonly omittedCount: number;
-}
-
-async function listLeases(session: Session, prefix: string, signal: AbortSignal): Promise<LeaseListing> {
-  const names = await (prefix === '' ? listTopFolders(session, signal) : listFolder(session, prefix, signal));
-  // Descend automatically if the folder contains only one subfolder.
-  const [only] = names;
-  if (only?.endsWith('/') === true && names.length === 1) return listLeases(session, `${prefix}${only}`, signal);
-  const ids = names.filter((name) => !name.endsWith('/')).map((name) => `${prefix}${name}`);
-  const leases = await Promise.all(ids.slice(0, leaseLookupsMax).map((id) => lookUpLease(session, id, signal)));
-  return {
-    folders: names.filter((name) => name.endsWith('/')).map((name) => `${prefix}${name}`),
-    leases: leases.filter((lease) => lease !== undefined),
-    omittedCount: Math.max(0, ids.length - leaseLookupsMax),
-  };
-}
-
-function listFolder(session: Session, prefix: string, signal: AbortSignal): Promise<readonly string[]> {
-  return listKeys(session, `sys/leases/lookup/${encodePath(prefix)}`, signal);
-}
-
-/** Maximum mounts that are listed one by one, and the types that never have leases. */
-const probedMountsMax = 50;
-const typesWithoutLeases = ['kv', 'kv-v2', 'totp', 'transit'];
-
-/**
- * Lists the folders that contain leases. The `default` policy has an exact rule for `sys/leases/lookup`, which
- * overrides an administrator's rule for `*` and denies this list.
- * Deeper lists are unaffected, so fall back to one for each mount.
- */
-async function listTopFolders(session: Session, signal: AbortSignal): Promise<readonly string[]> {
-  try {
-    return await listFolder(session, '', signal);
-  } catch (error) {
-    if (!hasStatus(error, 403)) throw error;
-    const mounts = (await listMounts(session.request, 'secret', signal)).filter(
-      ({ type }) => !typesWithoutLeases.includes(type),
-    );
-    const folders = ['auth/', ...mounts.map(({ path }) => `${path}/`)];
-    const lists = await Promise.allSettled(
-      folders.slice(0, probedMountsMax).map((folder) => listFolder(session, folder, signal)),
-    );
-    if (lists.every(({ status }) => status === 'rejected')) throw error;
-    return folders.filter((_, index) => {
-      const list = lists[index];
-      // Keep a folder whose content is unknown, so that the user can open it.
-      return list === undefined || (list.status === 'fulfilled' ? list.value.length > 0 : !hasStatus(list.reason, 403));
-    });
-  }
-}
-
-/** Returns the lease, or undefined if it no longer exists. */
-async function lookUpLease(session: Session, id: string, signal: AbortSignal): Promise<Lease | undefined> {
-  try {
-    const { data } = await session.request('sys/leases/lookup', {
-      method: 'POST',
-      precondition: { exempt: 'query' },
-      body: { lease_id: id },
-      signal,
-    });
-    const fromMs = Date.parse(asString(data['last_renewal'] ?? data['issue_time']));
-    return {
-      id,
-      fromMs,
-      untilMs: Date.parse(asString(data['expire_time'])),
-      isRenewable: data['renewable'] === true,
-      credentialName: asString(data['credential_name']),
-      holder: asObject(data['holder']),
-    };
-  } catch (error) {
-    if (toApiError(error).status === 400) return undefined;
-    throw error;
-  }
-}
-
-export function LeaseList({
-  prefix,
-  refreshCount,
-}: {
+interface LeaseListProps {
+  /** The start of the leases' IDs. */
   readonly prefix: string;
+  /** The list is read again when this changes. */
   readonly refreshCount: number;
-}): JSX.Element {
-  const session = useSession();
-  const [listing, refresh] = useQuery(`leases ${prefix} ${refreshCount}`, (signal) =>
-    listLeases(session, prefix, signal),
-  );
+}
+
+const leasesPerStep = 100;
+
+/** Lists and searches leases. It renders nothing for a token that has no rule for them. */
+export function LeaseList(props: LeaseListProps): JSX.Element | null {
+  const { can, canBelow } = useSession().permissions;
+  const maySearch = can('sys/leases/search', 'read');
+  if (!maySearch && !canBelow('sys/leases/lookup/', 'list')) return null;
+  const maySeeSome = canBelow('sys/leases/lookup/', 'sudo') || canBelow('sys/leases/revoke/', 'update');
   return (
-    <section>
+    <section aria-label="Leases">
       <h2>Leases</h2>
-      {prefix === '' ? null : (
+      {maySearch && maySeeSome ? (
+        <LeaseSearch {...props} />
+      ) : (
+        <NoItems noun="leases" reason="not-allowed">
+          <p>
+            You need <code>read</code> on <code>sys/leases/search</code>, and <code>list</code> and <code>sudo</code>{' '}
+            below <code>sys/leases/lookup/</code>.
+          </p>
+        </NoItems>
+      )}
+    </section>
+  );
+}
+
+function LeaseSearch({ prefix, refreshCount }: LeaseListProps): JSX.Element {
+  const { request, permissions } = useSession();
+  const [search, setSearch] = useState('');
+  const { query, refresh, readMore } = usePages(JSON.stringify([prefix, search, refreshCount]), leasesPerStep, (page) =>
+    searchLeases(request, { prefix, search }, page),
+  );
+  const showsTokens = prefix.startsWith(tokenLeasePrefix);
+  const maySeeTokens = permissions.canBelow(`sys/leases/lookup/${tokenLeasePrefix}`, 'sudo');
+  return (
+    <>
+      <div class="filter">
+        <SearchBox label="Find a lease" placeholder="Holder, account or lease ID" onSearch={setSearch} />
+        {maySeeTokens ? (
+          <nav class="choice" aria-label="Kinds of leases">
+            <a href={buildLink('credentials')} aria-current={showsTokens ? undefined : 'page'}>
+              Of secrets
+            </a>
+            <a
+              href={buildLink('credentials', [], { below: tokenLeasePrefix })}
+              aria-current={showsTokens ? 'page' : undefined}
+            >
+              Of tokens
+            </a>
+          </nav>
+        ) : null}
+        <button type="button" class="quiet" onClick={refresh}>
+          Refresh
+        </button>
+        <CheckTime query={query} />
+      </div>
+      {prefix === '' || prefix === tokenLeasePrefix ? null : (
         <p>
           <span class="mono">{prefix}</span> <a href={buildLink('credentials')}>Show all</a>
         </p>
       )}
-      {listing.kind === 'failed' ? <ApiErrorNotice error={listing.error} resource="leases" /> : null}
-      {listing.kind === 'loading' ? <LoadingIndicator resource="leases" /> : null}
-      {listing.kind === 'loaded' && listing.value.folders.length + listing.value.leases.length === 0 ? (
-        <NoItems noun="active leases" reason="none" />
-      ) : null}
-      {listing.kind === 'loaded' ? (
-        <ul class="rows">
-          {listing.value.folders.map((folder) => (
-            <li key={folder}>
-              <a class="row" href={buildLink('credentials', [], { below: folder })}>
-                <span class="name folder">{folder}</span>
-              </a>
-            </li>
-          ))}
-          {listing.value.leases.map((lease) => (
-            <LeaseRow key={lease.id} lease={lease} onChange={refresh} />
-          ))}
-        </ul>
-      ) : null}
-      {listing.kind === 'loaded' && listing.value.omittedCount > 0 ? (
-        <p class="muted">And {listing.value.omittedCount.toLocaleString()} more.</p>
-      ) : null}
-    </section>
+      <QueryResult query={query} resource="leases">
+        {({ items, nextAfter }) => (
+          <>
+            {items.length === 0 ? (
+              <NoItems noun={`${search === '' ? 'active' : 'matching'} leases that you may see`} reason="none">
+                {maySeeTokens ? <p>The leases of {showsTokens ? 'secrets' : 'tokens'} were not searched.</p> : null}
+              </NoItems>
+            ) : null}
+            <ul class="rows">
+              {items.map((lease) => (
+                <LeaseRow key={lease.id} lease={lease} onChange={refresh} />
+              ))}
+            </ul>
+            {nextAfter === undefined ? null : (
+              <button type="button" class="quiet more" onClick={readMore}>
+                Show more
+              </button>
+            )}
+          </>
+        )}
+      </QueryResult>
+    </>
   );
 }
 
 function LeaseRow({ lease, onChange }: { readonly lease: Lease; readonly onChange: () => void }): JSX.Element {
   const session = useSession();
-  const { id, fromMs, untilMs, isRenewable } = lease;
-  const change = async (action: 'renew' | 'revoke'): Promise<void> => {
-    // Revoke synchronously, so that the refreshed list omits the lease.
-    const body = { lease_id: id, ...(action === 'revoke' ? { sync: true } : {}) };
-    await session.request(`sys/leases/${action}`, { method: 'POST', precondition: { exempt: 'unique-id' }, body });
-    onChange();
-  };
+  const { id, fromMs, untilMs, holder, host } = lease;
   return (
     <li class="row">
       <span class="name">{id}</span>
-      <ExpiryBar fromMs={fromMs} untilMs={untilMs} />
+      {lease.isRevoking ? <em class="gone">being revoked</em> : <ExpiryBar fromMs={fromMs} untilMs={untilMs} />}
       <span class="buttons">
-        {isRenewable && session.permissions.can('sys/leases/renew', 'update') ? (
-          <ActionButton label={`Renew ${id}`} onAction={() => change('renew')}>
+        {lease.isRenewable && session.permissions.can('sys/leases/renew', 'update') ? (
+          <ActionButton label={`Renew ${id}`} onAction={() => renewLease(session.request, id).then(onChange)}>
             Renew
           </ActionButton>
         ) : null}
-        <IfAllowed path="sys/leases/revoke">
+        {findRevocationPath(session.permissions, id) === undefined ? null : (
           <ConfirmButton
             label="Revoke"
             name={id}
             question={`Revoke ${lease.credentialName || id}?`}
-            holder={getHolderName(lease.holder)}
-            onConfirm={() => change('revoke')}
+            holder={[holder.name, host.name].filter((name) => name !== '').join(' on ')}
+            onConfirm={() => revokeLease(session, id).then(onChange)}
           >
-            The credential stops working. This cannot be undone.
+            {describeRevocation(lease)} This cannot be undone.
           </ConfirmButton>
-        </IfAllowed>
+        )}
       </span>
       <LeaseHolder {...lease} />
     </li>
   );
 }
 
-const getHolderName = (holder: JsonObject): string =>
-  asString(holder['display_name']) || asString(holder['entity_name']);
+function describeRevocation({ id, isOwnToken }: Lease): string {
+  if (isOwnToken) return 'Your own session depends on this token, so you will be logged out.';
+  return id.startsWith(tokenLeasePrefix)
+    ? 'The token stops working, with its child tokens and leases.'
+    : 'The credential stops working.';
+}
 
-function LeaseHolder({ id, credentialName, holder }: Lease): JSX.Element {
-  const field = (name: string): string => asString(holder[name]);
-  const name = getHolderName(holder);
-  const hostName = field('host_entity_name');
+function LeaseHolder({ id, credentialName, holder, host, isOwnToken }: Lease): JSX.Element {
   return (
     <p class="notes muted">
       {credentialName === '' ? null : <code>{credentialName}</code>}
-      {name === '' ? null : (
+      {holder.name === '' ? null : (
         <span>
-          Held by <PrincipalLink path={getEntityPath(field('entity_id')) || id} name={name} />
-          {hostName === '' ? null : (
+          Held by <PrincipalLink path={getEntityPath(holder.entityId) || id} name={holder.name} />
+          {host.name === '' ? null : (
             <>
               {' '}
-              on <PrincipalLink path={getEntityPath(field('host_entity_id'))} name={hostName} />
+              on <PrincipalLink path={getEntityPath(host.entityId)} name={host.name} />
             </>
           )}
         </span>
       )}
+      {isOwnToken ? <strong class="caution">Your own session</strong> : null}
     </p>
   );
 }

@@ -1,0 +1,228 @@
+// An administrator and a team's member work with leases, certificates and services in a real browser.
+import { X509Certificate } from 'node:crypto';
+import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
+import type { Locator, Page } from 'playwright-core';
+import { afterAll, describe, expect } from 'vitest';
+import { hire, password } from '../integration/access/team-people/people.fixture.ts';
+import { invite } from '../integration/workloads/hosts/enrolled-host.fixture.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
+import { type LargeInventory, seedLargeInventory } from '../support/large-inventory.fixture.ts';
+import { closeOnlyCopy, logInWithPassword, logOut } from './browser.ts';
+import { findButton, open, setUpTwoUsers } from './two-users.ts';
+
+/** More than a page shows at first. */
+const count = 120;
+let database: PostgresqlTestServer | undefined;
+let last: LargeInventory;
+
+const browserTest = setUpTwoUsers(async ({ client: root }) => {
+  database = await startPostgresql();
+  last = await seedLargeInventory(root, database, count);
+  await root.write('sys/teams/shop', {});
+  await hire(root, 'tom');
+  await root.write('database/roles/shop-dev', { db_name: 'main', creation_statements: 'CREATE ROLE "{{name}}"' });
+  await root.write('secret/data/shop/dev/orders', { data: { key: 'made-up' } });
+});
+afterAll(() => database?.stop());
+
+async function switchToMember(page: Page): Promise<void> {
+  await logOut(page);
+  await logInWithPassword(page, 'tom', password);
+  await page.getByRole('navigation', { name: 'Sections' }).waitFor();
+}
+
+const getLeases = (page: Page): Locator => page.getByRole('region', { name: 'Leases' }).getByRole('listitem');
+const searchLeases = async (node: TestNode, text: string): Promise<unknown> =>
+  (await node.data('GET', `sys/leases/search?search=${text}`))['leases'];
+
+describe('a lease', () => {
+  browserTest('is found among many, and is revoked after a question that names its holder', async ({ page, node }) => {
+    await open(page, '#/credentials');
+    await findButton(page, 'Show more').click();
+    await expect.poll(() => getLeases(page).count(), { timeout: 9_000 }).toBe(count);
+    await page.getByLabel('Find a lease').fill(last.lease.username);
+    await expect.poll(() => getLeases(page).count(), { timeout: 9_000 }).toBe(1);
+    await findButton(page, `Revoke ${last.lease.id}`).click();
+    const dialog = page.getByRole('dialog', { name: `Revoke ${last.lease.username}?` });
+    await dialog.getByText('It is held by mia.').waitFor();
+    expect(await searchLeases(node, last.lease.username)).toHaveLength(1);
+    await findButton(dialog, 'Revoke').click();
+    await page.getByText('No matching leases').waitFor();
+    await page.getByText('The leases of tokens were not searched').waitFor();
+    expect(await searchLeases(node, last.lease.username)).toEqual([]);
+  });
+
+  browserTest('is found after an empty page', async ({ page }) => {
+    const isFirstPage = (url: URL): boolean =>
+      url.pathname.endsWith('/leases/search') && !url.searchParams.has('after');
+    await page.route(isFirstPage, (route) => route.fulfill({ json: { data: { leases: [], next_after: 'a' } } }));
+    await open(page, '#/credentials');
+    await expect.poll(() => getLeases(page).count(), { timeout: 9_000 }).toBe(100);
+  });
+
+  browserTest("of the user's own token says that its revocation ends the session", async ({ page }) => {
+    await open(page, '#/credentials');
+    await page.getByRole('link', { name: 'Of tokens' }).click();
+    await findButton(getLeases(page).filter({ hasText: 'Your own session' }), /^Revoke/).click();
+    expect(await page.getByRole('dialog').innerText()).toMatch(/held by ada.*you will be logged out/s);
+  });
+
+  browserTest("is created once by a double click, and revoked by a team's member", async ({ page, node }) => {
+    await switchToMember(page);
+    await open(page, '#/credentials');
+    await findButton(
+      page.getByRole('listitem').filter({ hasText: 'database/shop-dev' }).first(),
+      'Get credentials',
+    ).dblclick();
+    await findButton(page, 'Show the password').waitFor();
+    await page.keyboard.press('Escape');
+    await page.getByText('This is the only copy').waitFor();
+    await findButton(page, 'Close for good').click();
+    expect(await searchLeases(node, 'shop-dev')).toHaveLength(1);
+    await findButton(getLeases(page), /^Revoke/).click();
+    await findButton(page.getByRole('dialog'), 'Revoke').click();
+    await page.getByText('No active leases').waitFor();
+    expect(await searchLeases(node, 'shop-dev')).toEqual([]);
+  });
+});
+
+describe('a certificate', () => {
+  browserTest('that lasts two years is found by its name or serial number, and revoked', async ({ page, node }) => {
+    await node.data('POST', 'sys/mounts/long', { type: 'pki', config: { max_lease_ttl: '87600h' } });
+    await node.data('POST', 'long/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '87600h' });
+    await node.data('POST', 'long/roles/web', { allow_any_name: true, key_type: 'ec' });
+    const issued = await node.data('POST', 'long/issue/web', { common_name: 'printer.example.com', ttl: '17520h' });
+    const serial = String(issued['serial_number']);
+    await open(page, '#/certificates/long');
+    await page.getByText('No certificates expire in this period').waitFor();
+    const row = page.getByRole('row', { name: serial });
+    for (const text of ['PRINT', serial.replaceAll(':', '')]) {
+      await page.getByLabel('Find a certificate').fill('unknown');
+      await page.getByText('No matching certificates').waitFor();
+      await page.getByLabel('Find a certificate').fill(text);
+      await row.waitFor();
+    }
+    await findButton(row, /^Revoke/).click();
+    await findButton(page.getByRole('dialog').filter({ hasText: serial }), 'Revoke').click();
+    await row.getByText('revoked').waitFor();
+    expect((await node.data('GET', `long/cert/${serial}`))['revocation_time']).toBeGreaterThan(0);
+  });
+
+  browserTest('search continues past its first page, and a mistyped mount shows no other', async ({ page }) => {
+    await open(page, '#/certificates/pki');
+    await page.getByLabel('Find a certificate').fill('host-');
+    await page.locator('.histogram').waitFor({ state: 'detached' });
+    await page.getByRole('group', { name: 'Expiry window' }).waitFor({ state: 'detached' });
+    await findButton(page, 'Show more').click();
+    await expect.poll(() => page.locator('tbody tr').count(), { timeout: 9_000 }).toBe(count);
+    await open(page, '#/certificates/pkj');
+    await page.getByText('No certificate authority that you may use is at pkj').waitFor();
+  });
+
+  browserTest('is issued for an IP address from restored input, and shows its expiry', async ({ page, node }) => {
+    await open(page, '#/certificates/pki');
+    await findButton(page, 'Issue').click();
+    await page.getByLabel('Name', { exact: true }).fill('router.example.com ');
+    await page.getByLabel('IP addresses').fill('192.0.2.1, 192.0.2.2');
+    await open(page, '#/hosts');
+    await page.getByRole('heading', { level: 1, name: 'Hosts' }).waitFor();
+    await open(page, '#/certificates/pki');
+    await findButton(page.getByRole('dialog'), 'Issue').click();
+    const dialog = page.getByRole('dialog', { name: 'Certificate issued' });
+    const stored = await node.data('GET', `pki/cert/${await dialog.locator('code').innerText()}`);
+    const { subjectAltName, validToDate } = new X509Certificate(String(stored['certificate']));
+    expect(subjectAltName).toBe('DNS:router.example.com, IP Address:192.0.2.1, IP Address:192.0.2.2');
+    expect(await dialog.innerText()).toContain(validToDate.toLocaleTimeString('en-GB', { timeStyle: 'short' }));
+    await closeOnlyCopy(page);
+  });
+});
+
+describe('a service', () => {
+  const source = 'secret/shop/dev/orders#key';
+
+  browserTest("with a mistyped path is repaired and deleted by a team's member", async ({ page, node }) => {
+    const expectPlainWords = async (): Promise<void> =>
+      expect(await page.locator('main').innerText()).not.toMatch(/polic|owner|spiffe/i);
+    await switchToMember(page);
+    await open(page, '#/services?new=yes');
+    await page.getByLabel('Name', { exact: true }).fill('shop-dev-orders');
+    await page.getByLabel('Path 1').fill('secret/shop/dev/ordres#key');
+    await page.getByLabel('Variable 1').fill('KEY');
+    await expectPlainWords();
+    await findButton(page, 'Create').click();
+    await page.getByRole('link', { name: 'Check the service' }).click();
+    await page.getByRole('region', { name: 'Check' }).getByText('secret/shop/dev/ordres').first().waitFor();
+    await page.getByText(/^Version 1, changed .* by tom$/).waitFor();
+    await page.getByText('Recent denials').waitFor();
+    await expectPlainWords();
+    await findButton(page, 'Edit').click();
+    await page.getByLabel('Path 1').fill(source);
+    await findButton(page, 'Save').click();
+    await page.getByRole('row', { name: /dev\/orders ?#key Variable KEY OK$/ }).waitFor();
+    await page.getByText('Details', { exact: true }).click();
+    await page.getByText('SPIFFE ID').waitFor();
+    await open(page, '#/services');
+    await page.getByText(/^Checked at/).waitFor();
+    await expectPlainWords();
+    await page.getByRole('link', { name: 'shop-dev-orders' }).click();
+    await findButton(page, 'Delete').click();
+    await page.getByLabel('Type shop-dev-orders to confirm').fill('shop-dev-orders');
+    await findButton(page.getByRole('dialog'), 'Delete').click();
+    await page.getByText('No services that you may see').waitFor();
+    expect((await node.call('GET', 'sys/services/shop-dev-orders')).status).toBe(404);
+  });
+
+  browserTest(
+    "keeps its other settings and a colleague's change, and is not deleted unseen",
+    async ({ page, node }) => {
+      const path = 'sys/services/shop-dev-mail';
+      const files = { 'key.txt': { from: 'secret/shop/dev/orders', field: 'key' } };
+      const declare = (env: object) => node.data('POST', path, { env: { PORT: { value: '25' }, ...env }, files });
+      await declare({ KEY: 'secret/shop/dev/typo#key' });
+      await open(page, '#/services/shop-dev-mail');
+      await findButton(page, 'Edit').click();
+      await page.getByLabel('Path 1').fill(source);
+      await declare({ A: source, KEY: 'secret/shop/dev/typo#key' });
+      await findButton(page, 'Save').click();
+      await page.getByText('Not saved: someone else has changed A').waitFor();
+      expect(await page.getByLabel('Variable 1').inputValue()).toBe('A');
+      await findButton(page, 'Save').click();
+      await page.getByText(/^Version 3,/).waitFor();
+      expect(await node.data('GET', path)).toMatchObject({
+        env: { A: source, KEY: source, PORT: { value: '25' } },
+        files,
+      });
+      await findButton(page, 'Delete').click();
+      await declare({ B: source });
+      await page.getByLabel('Type shop-dev-mail to confirm').fill('shop-dev-mail');
+      await findButton(page.getByRole('dialog'), 'Delete').click();
+      await page.getByText('someone has changed this').waitFor();
+      expect((await node.call('GET', path)).status).toBe(200);
+    },
+  );
+
+  browserTest('and the hosts are checked again without a click', async ({ page, node }) => {
+    const path = 'sys/services/shop-dev-late';
+    await node.data('POST', path, { env: { KEY: 'secret/shop/dev/late#key' } });
+    await page.clock.install();
+    const waitForPoll = async (shown: Locator): Promise<void> => {
+      const poll = async (): Promise<boolean> => {
+        await page.clock.fastForward(31_000);
+        return await shown.waitFor({ timeout: 2_000 }).then(
+          () => true,
+          () => false,
+        );
+      };
+      await expect.poll(poll, { timeout: 15_000 }).toBe(true);
+    };
+    await open(page, '#/services/shop-dev-late');
+    await page.getByRole('row', { name: /Variable KEY Failed$/ }).waitFor();
+    await node.data('POST', 'secret/data/shop/dev/late', { data: { key: 'made-up' } });
+    await waitForPoll(page.getByRole('row', { name: /Variable KEY OK$/ }));
+    await open(page, '#/hosts');
+    await page.getByText('No host that you may see').waitFor();
+    await page.getByText(/^Checked at/).waitFor();
+    await invite(node, 'shop-dev', 'web-9');
+    await waitForPoll(page.getByRole('row', { name: /^web-9 invited/ }));
+  });
+});
