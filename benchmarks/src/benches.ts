@@ -3,6 +3,7 @@ import { containBenchmark } from './access/bench-contain.ts';
 import { copiesBenchmark } from './access/bench-copies.ts';
 import { aimsBenchmark } from './aims.ts';
 import { allocationBenchmark } from './allocation/bench-allocation.ts';
+import { consoleBenchmark } from './console/bench-console.ts';
 import { costBenchmark } from './cost/bench-cost.ts';
 import { fleetBenchmark } from './fleet/bench-fleet.ts';
 import { headlineBenchmark } from './headline/bench-headline.ts';
@@ -24,6 +25,7 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
   copies: copiesBenchmark,
   aims: aimsBenchmark,
   allocation: allocationBenchmark,
+  console: consoleBenchmark,
   cost: costBenchmark,
   fleet: fleetBenchmark,
   headline: headlineBenchmark,
