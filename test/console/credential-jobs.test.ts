@@ -18,6 +18,7 @@ let last: LargeInventory;
 const browserTest = setUpTwoUsers(async ({ client: root }) => {
   database = await startPostgresql();
   last = await seedLargeInventory(root, database, count);
+  await root.write('pki/roles/web', { allow_any_name: true, allow_ip_sans: true, key_type: 'ec', ttl: '1h' });
   await root.write('sys/teams/shop', {});
   await hire(root, 'tom');
   await root.write('database/roles/shop-dev', { db_name: 'main', creation_statements: 'CREATE ROLE "{{name}}"' });
@@ -39,9 +40,9 @@ describe('a lease', () => {
   browserTest('is found among many, and is revoked after a question that names its holder', async ({ page, node }) => {
     await open(page, '#/credentials');
     await findButton(page, 'Show more').click();
-    await expect.poll(() => getLeases(page).count(), { timeout: 9_000 }).toBe(count);
+    await expect.poll(() => getLeases(page).count()).toBe(count);
     await page.getByLabel('Find a lease').fill(last.lease.username);
-    await expect.poll(() => getLeases(page).count(), { timeout: 9_000 }).toBe(1);
+    await expect.poll(() => getLeases(page).count()).toBe(1);
     await findButton(page, `Revoke ${last.lease.id}`).click();
     const dialog = page.getByRole('dialog', { name: `Revoke ${last.lease.username}?` });
     await dialog.getByText('It is held by mia.').waitFor();
@@ -57,7 +58,7 @@ describe('a lease', () => {
       url.pathname.endsWith('/leases/search') && !url.searchParams.has('after');
     await page.route(isFirstPage, (route) => route.fulfill({ json: { data: { leases: [], next_after: 'a' } } }));
     await open(page, '#/credentials');
-    await expect.poll(() => getLeases(page).count(), { timeout: 9_000 }).toBe(100);
+    await expect.poll(() => getLeases(page).count()).toBe(100);
   });
 
   browserTest("of the user's own token says that its revocation ends the session", async ({ page }) => {
@@ -114,7 +115,7 @@ describe('a certificate', () => {
     await page.locator('.histogram').waitFor({ state: 'detached' });
     await page.getByRole('group', { name: 'Expiry window' }).waitFor({ state: 'detached' });
     await findButton(page, 'Show more').click();
-    await expect.poll(() => page.locator('tbody tr').count(), { timeout: 9_000 }).toBe(count);
+    await expect.poll(() => page.locator('tbody tr').count()).toBe(count);
     await open(page, '#/certificates/pkj');
     await page.getByText('No certificate authority that you may use is at pkj').waitFor();
   });
@@ -213,7 +214,7 @@ describe('a service', () => {
           () => false,
         );
       };
-      await expect.poll(poll, { timeout: 15_000 }).toBe(true);
+      await expect.poll(poll).toBe(true);
     };
     await open(page, '#/services/shop-dev-late');
     await page.getByRole('row', { name: /Variable KEY Failed$/ }).waitFor();
