@@ -16,6 +16,8 @@ interface View {
   readonly search?: string;
 }
 
+const waitTimeoutMs = 60_000;
+
 export const consoleBenchmark: Benchmark = {
   usage: `  console     time to the first rows of the console's lists and searches, in Chromium, on one node
     --items 10000     number of secrets, of leases and of certificates
@@ -71,15 +73,29 @@ function listViews({ secret, lease, certificate }: LargeInventory): readonly Vie
 async function measureViewMs(page: Page, { hash, row, search }: View): Promise<number> {
   const rows = `document.querySelectorAll(${JSON.stringify(row)})`;
   await page.evaluate(`location.hash = '#/tools'`);
-  await page.waitForFunction(`${rows}.length === 0`);
+  await waitInPage(page, `${rows}.length === 0`);
   const openedMs = performance.now();
   await page.evaluate(`location.hash = ${JSON.stringify(hash)}`);
-  await page.waitForFunction(`${rows}.length > 0`);
+  await waitInPage(page, `${rows}.length > 0`);
   if (search === undefined) return Math.round(performance.now() - openedMs);
   const box = page.locator('main input[type="search"]');
   await box.focus();
   const typedMs = performance.now();
   await page.keyboard.insertText(search);
-  await page.waitForFunction(`${rows}.length === 1 && ${rows}[0].textContent.includes(${JSON.stringify(search)})`);
+  await waitInPage(page, `${rows}.length === 1 && ${rows}[0].textContent.includes(${JSON.stringify(search)})`);
   return Math.round(performance.now() - typedMs);
+}
+
+/** Tests an expression in each frame. A locator polls too rarely, and the page's CSP forbids `waitForFunction`. */
+async function waitInPage(page: Page, condition: string): Promise<void> {
+  const isMet = await page.evaluate(`new Promise((resolve) => {
+    const deadlineMs = performance.now() + ${waitTimeoutMs};
+    const check = () => {
+      if (${condition}) resolve(true);
+      else if (performance.now() > deadlineMs) resolve(false);
+      else requestAnimationFrame(check);
+    };
+    check();
+  })`);
+  if (isMet !== true) throw new BenchmarkError(`${page.url()} did not reach ${condition}`);
 }
