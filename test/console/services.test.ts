@@ -244,7 +244,7 @@ describe("a developer with only her team's policy", () => {
     await follow(page, 'New service');
     await press(page, 'Add a path');
     for (const [inputs, message] of [
-      [{ Name: 'shop-web', 'Host groups': 'batch' }, 'service "shop-web" already exists'],
+      [{ Name: 'shop-web', 'Host groups': 'batch' }, 'already exists; nothing was changed'],
       [{ Name: 'shop-web/rollout' }, 'lower-case letters'],
       [{ Name: 'shop-new', 'Path 1': 'secret/invoices/smtp' }, 'invoices/smtp'],
       [{ 'Variable 1': 'A', 'Variable 2': 'A' }, 'appears twice'],
