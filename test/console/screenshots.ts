@@ -115,7 +115,7 @@ const developerShots: readonly Shot[] = [
   { name: 'developer-unlisted', hash: '#/secrets/team/shop/', ready: 'Name of the secret' },
   { name: 'developer-find', hash: '#/find?q=key', ready: 'found' },
   { name: 'developer-denied', hash: '#/secrets/secret/billing/stripe', ready: 'You do not have access' },
-  { name: 'developer-certificates', hash: '#/certificates', ready: 'Your policies' },
+  { name: 'developer-certificates', hash: '#/certificates', ready: 'You may not see' },
   { name: 'developer-credentials', hash: '#/credentials', ready: 'database/app' },
 ];
 /** Pages of a member of a team that owns services. Only the first three are documented. */
@@ -243,6 +243,7 @@ async function describeService(page: Page): Promise<void> {
 
 async function getCredentials(page: Page): Promise<void> {
   await click(page, 'Get credentials');
+  await closeOnlyCopy(page);
   await page.getByText('database/creds/app/').first().waitFor();
 }
 

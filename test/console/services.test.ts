@@ -244,7 +244,7 @@ describe("a developer with only her team's policy", () => {
     await follow(page, 'New service');
     await press(page, 'Add a path');
     for (const [inputs, message] of [
-      [{ Name: 'shop-web', 'Host groups': 'batch' }, 'service "shop-web" already exists'],
+      [{ Name: 'shop-web', 'Host groups': 'batch' }, 'already exists; nothing was changed'],
       [{ Name: 'shop-web/rollout' }, 'lower-case letters'],
       [{ Name: 'shop-new', 'Path 1': 'secret/invoices/smtp' }, 'invoices/smtp'],
       [{ 'Variable 1': 'A', 'Variable 2': 'A' }, 'appears twice'],
@@ -297,6 +297,8 @@ describe("a developer with only her team's policy", () => {
     await press(page, 'Add the field: secret/shop/mail');
     await page.getByLabel('Value of password').fill('made-up');
     await write('secret/data/shop/mail', { data: { user: 'changed', port: 25 } });
+    await press(page, 'Save');
+    await page.getByRole('alert').getByText('someone else has changed user').waitFor();
     await press(page, 'Save');
     await waitForRow(getRegion(page, 'Secrets'), /MAIL_PASSWORD OK$/);
     expect(await readSecret('shop/mail')).toEqual({ user: 'changed', port: 25, password: 'made-up' });
