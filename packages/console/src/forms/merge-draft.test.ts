@@ -1,8 +1,14 @@
 import { expect, it } from 'vitest';
 import { mergeDraft } from './merge-draft.ts';
+import type { FormSchema } from './schema.ts';
 
-const field = (name, type, isSensitive = false) => ({ name, type, isSensitive, isMultiline: false, choicesPath: '' });
-const form = { update: 'merge', fields: [field('bound_cidrs', 'list'), field('password', 'string', true)] };
+const form = {
+  update: 'merge',
+  fields: [
+    { name: 'bound_cidrs', type: 'list', choicesPath: '' },
+    { name: 'password', type: 'string', isSensitive: true },
+  ],
+} as unknown as FormSchema;
 
 it('combines removals from a list', () => {
   const merged = mergeDraft(form, { bound_cidrs: ['a', 'b', 'c'] }, { bound_cidrs: 'a, c' }, { bound_cidrs: ['b', 'c'] });

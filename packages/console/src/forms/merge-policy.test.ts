@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
 import { mergePolicy } from './merge-policy.ts';
 
-const rule = (path, capability = 'read') => `path "${path}" {\n  capabilities = ["${capability}"] # }\n}\n`;
-const [a, b, c] = ['a/{{identity.entity.id}}', 'b', 'c'].map((path) => rule(path));
+const rule = (path: string, capability = 'read') => `path "${path}" {\n  capabilities = ["${capability}"] # }\n}\n`;
+const a = rule('a/{{identity.entity.id}}');
+const b = rule('b');
+const c = rule('c');
 
 it.each([
   ['additions at the same place', a + b + rule('ours'), `${a + b}\n${c}`, `${a + b}\n${c}${rule('ours')}`],

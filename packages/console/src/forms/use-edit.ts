@@ -71,9 +71,7 @@ export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edi
   };
   /** Stands in for the server's check where a read has no state, as for a plugin. It can miss a concurrent write. */
   const compareWithLatest = async (): Promise<void> => {
-    const latest = await read().catch((error: unknown) =>
-      hasStatus(error, 403) ? undefined : Promise.reject(error),
-    );
+    const latest = await read().catch((error: unknown) => (hasStatus(error, 403) ? undefined : Promise.reject(error)));
     const { base, input } = getPending();
     if (latest !== undefined && merge(base.value, input, latest.value).theirs.length > 0) rebase(latest);
   };

@@ -67,6 +67,7 @@ export function PolicyHeader({ name, policy, current }: PolicyHeaderProps): JSX.
           <ConfirmButton
             label="Delete"
             question={`Delete ${name}?`}
+            confirmation={name}
             change={{ operation: 'delete', path }}
             onConfirm={async () => {
               const precondition = policy.kind === 'loaded' ? policy.value.state : policy.error.state;
