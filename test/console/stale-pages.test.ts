@@ -289,6 +289,7 @@ const buttons: readonly Button[] = [
     hash: '#/access/policy/old',
     label: 'Delete',
     confirm: 'Delete',
+    input: typeName('old'),
     theirs: [putPolicy('old', rule('a', 'deny'))],
     path: 'sys/policies/acl/old',
   },

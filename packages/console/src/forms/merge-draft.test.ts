@@ -11,7 +11,12 @@ const form = {
 } as unknown as FormSchema;
 
 it('combines removals from a list', () => {
-  const merged = mergeDraft(form, { bound_cidrs: ['a', 'b', 'c'] }, { bound_cidrs: 'a, c' }, { bound_cidrs: ['b', 'c'] });
+  const merged = mergeDraft(
+    form,
+    { bound_cidrs: ['a', 'b', 'c'] },
+    { bound_cidrs: 'a, c' },
+    { bound_cidrs: ['b', 'c'] },
+  );
   expect(merged).toMatchObject({ input: { bound_cidrs: 'c' }, conflicts: [] });
 });
 
