@@ -174,6 +174,96 @@ browserTest('does not say that a mount is missing if the user only lacks access 
   expect(await page.getByRole('alert').innerText()).toContain('no accessible mount');
 });
 
+browserTest('asks before a key becomes exportable, and does not pretend to undo it', async ({ page, node }) => {
+  await node.data('POST', 'transit/keys/once', {});
+  await open(page, '#/engines/transit/keys/once');
+  await page.getByLabel('Exportable').check();
+  await findButton(page, 'Save').click();
+  const dialog = page.getByRole('dialog', { name: 'Save once?' });
+  expect(await dialog.innerText()).toContain('Exportable cannot be turned off again for transit/keys/once');
+  await findButton(dialog, 'Cancel').click();
+  await page.getByText('The changes are not saved.').waitFor();
+  expect(await node.data('GET', 'transit/keys/once')).toMatchObject({ exportable: false });
+  await findButton(page, 'Save').click();
+  await findButton(dialog, 'Save').click();
+  await page.getByRole('link', { name: 'once' }).click();
+  await page.getByLabel('Exportable').uncheck();
+  await findButton(page, 'Save').click();
+  await page.getByRole('alert').getByText('Not saved: Exportable cannot be turned off').waitFor();
+  expect(await node.data('GET', 'transit/keys/once')).toMatchObject({ exportable: true });
+});
+
+browserTest("keeps the signer with the rest of the CA guide's input", async ({ page, node }) => {
+  await node.data('POST', 'sys/mounts/signer', { type: 'pki' });
+  await node.data('POST', 'signer/root/generate/internal', { common_name: 'Signer', key_type: 'ec' });
+  await open(page, '#/setup/ca?mount=signed');
+  await findButton(page, 'Continue').click();
+  await page.getByLabel('Signed by').selectOption('signer');
+  await page.getByLabel('Common name').fill('Signed');
+  await open(page, '#/access');
+  await page.getByText('Token capabilities').waitFor();
+  await findButton(page, 'Return to unfinished input').click();
+  await findButton(page, 'Continue').click();
+  expect(await page.getByLabel('Signed by').inputValue()).toBe('signer');
+  await findButton(page, 'Continue').click();
+  await page.getByLabel('Allowed domains', { exact: true }).waitFor();
+  expect((await node.data('GET', 'signed/issuer/default'))['ca_chain']).toHaveLength(2);
+});
+
+browserTest("continues the CA guide with another person's new CA", async ({ page, node }) => {
+  await open(page, '#/setup/ca?mount=shared');
+  await findButton(page, 'Continue').click();
+  await page.getByLabel('Common name').fill('Mine');
+  await node.data('POST', 'shared/root/generate/internal', { common_name: 'Theirs', key_type: 'ec' });
+  await findButton(page, 'Continue').click();
+  await page.getByRole('alert').getByText('Your CA was not generated, because someone else').waitFor();
+  await page.getByText('This mount already has a CA.').waitFor();
+  await findButton(page, 'Continue').click();
+  await page.getByLabel('Allowed domains', { exact: true }).waitFor();
+  expect((await node.data('GET', 'shared/issuers?list=true'))['keys']).toHaveLength(1);
+  expect(await findButton(page, 'Return to unfinished input').count()).toBe(0);
+});
+
+browserTest("shows an OIDC client's ID, and its secret on request", async ({ page, node }) => {
+  await node.data('POST', 'identity/oidc/client/wiki', {});
+  const { client_id: id, client_secret: secret } = await node.data('GET', 'identity/oidc/client/wiki');
+  await open(page, '#/identity/oidc%2Fclient/wiki');
+  await page.getByText(String(id)).waitFor();
+  expect(await page.content()).not.toContain(secret);
+  await findButton(page, 'Show client_secret').click();
+  await page.getByText(String(secret)).waitFor();
+});
+
+browserTest('names the mount of what it deletes or rotates', async ({ page, node }) => {
+  await node.data('POST', 'sys/mounts/ssh', { type: 'ssh' });
+  await node.data('POST', 'ssh/config/ca', { key_type: 'ed25519' });
+  for (const [hash, button, text] of [
+    ['#/engines/ssh/config%2Fca', 'Delete', 'ssh/config/ca, and cannot be undone. Effect: Delete all issuers'],
+    ['#/engines/transit/keys/app', 'Rotate the key', 'transit/keys/app, and cannot be undone'],
+  ] as const) {
+    await open(page, hash);
+    await findButton(page, button).click();
+    expect(await page.getByRole('dialog').innerText()).toContain(text);
+    await findButton(page.getByRole('dialog'), 'Cancel').click();
+  }
+});
+
+browserTest("does not show an earlier change's warning in a question about another object", async ({ page }) => {
+  await open(page, '#/identity/oidc%2Fclient/');
+  await page.getByLabel('Name', { exact: true }).fill('unassigned');
+  await findButton(page, 'Create').click();
+  await page.getByText('The client has no assignments').waitFor();
+  await open(page, '#/engines/transit/keys/app');
+  await findButton(page, 'Delete').click();
+  expect(await page.getByRole('dialog').innerText()).not.toContain('The client has no assignments');
+});
+
+browserTest('does not offer to delete a policy that does not exist', async ({ page }) => {
+  await open(page, '#/access/policy/missing');
+  await page.getByText('Could not find this policy').waitFor();
+  expect(await findButton(page, 'Delete').count()).toBe(0);
+});
+
 async function createAppToken(node: TestNode): Promise<{ readonly token: string; readonly accessor: string }> {
   const { body } = await node.call('POST', 'auth/token/create', { body: { policies: ['app'] } });
   return { token: String(getAt(body, 'auth.client_token')), accessor: String(getAt(body, 'auth.accessor')) };

@@ -5,7 +5,7 @@ import { formatCommand } from '../api/command-line.ts';
 import type { JsonObject } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
-import { ActionForm, TextField } from '../components/forms.tsx';
+import { ActionForm, SelectField, TextField } from '../components/forms.tsx';
 import { downloadFile } from '../components/download.ts';
 import { CopyButton } from '../components/masked-value.tsx';
 import { type ClusterFileEntry, formatClusterFile } from './cluster-file.ts';
@@ -35,6 +35,8 @@ export interface FormValues {
 export interface SubmittedValues extends FormValues {
   /** The values on which the changes are based, or undefined for a new resource. */
   readonly stored: JsonObject | undefined;
+  /** The value of the selection, or an empty string if the form has none. */
+  readonly choice: string;
   /** The precondition that the request must name. */
   readonly precondition: Precondition;
 }
@@ -58,11 +60,16 @@ interface GeneratedFormProps {
   readonly onCancel?: (() => void) | undefined;
   /** Returns the equivalent declaration, or undefined if a cluster file has none. */
   readonly declare?: (values: SubmittedValues) => ClusterFileEntry | undefined;
-  readonly children?: ComponentChildren;
+  /** Adds a selection that is no field of the route. Its first choice must have an empty value. */
+  readonly selection?: {
+    readonly label: string;
+    readonly choices: readonly { readonly value: string; readonly label: string }[];
+  };
 }
 
 interface FormInput {
   readonly name: string;
+  readonly choice: string;
   readonly draft: Draft;
 }
 
@@ -76,17 +83,18 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
     ...(source ?? { seen: nothingStored, read: async () => nothingStored }),
     draftKey: props.draftKey,
     keepNewer: savedMessage === undefined ? undefined : keepNewer,
-    toInput: (): FormInput => ({ name: nameField?.value ?? '', draft: presets }),
+    toInput: (): FormInput => ({ name: nameField?.value ?? '', choice: '', draft: presets }),
     merge: (base, input, latest) => {
       const merged = mergeDraft(form, base, input.draft, latest);
       return { ...merged, input: { ...input, draft: merged.input } };
     },
   });
-  const { name, draft } = edit.input;
+  const { name, choice, draft } = edit.input;
   const stored = source === undefined ? undefined : edit.base;
   const [isSaved, setSaved] = useState(false);
   const getValues = (state: SeenState): SubmittedValues => ({
     name: name.trim(),
+    choice,
     changes: collectChanges(form, stored, draft),
     stored,
     precondition: source === undefined ? 'create' : state,
@@ -143,7 +151,14 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
             onInput={(text) => edit.update((before) => ({ ...before, name: text }))}
           />
         )}
-        {props.children}
+        {props.selection === undefined ? null : (
+          <SelectField
+            {...props.selection}
+            name="choice"
+            value={choice}
+            onChange={(value) => edit.update((before) => ({ ...before, choice: value }))}
+          />
+        )}
         {form.fields.filter(isFirst).map(renderField)}
         {others.length === 0 ? null : (
           <Disclosure title={`More settings (${others.length})`} render={() => others.map(renderField)} />
@@ -176,8 +191,11 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
   );
 }
 
-function keepNewer(sent: FormInput, { name, draft }: FormInput): FormInput {
-  return { name, draft: Object.fromEntries(Object.entries(draft).filter(([key, input]) => input !== sent.draft[key])) };
+function keepNewer(sent: FormInput, { draft, ...rest }: FormInput): FormInput {
+  return {
+    ...rest,
+    draft: Object.fromEntries(Object.entries(draft).filter(([key, input]) => input !== sent.draft[key])),
+  };
 }
 
 /** Collapsed section whose content is rendered only while it is open. */

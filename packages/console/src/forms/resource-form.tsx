@@ -7,6 +7,7 @@ import { type ClusterFileEntry, declareResource } from './cluster-file.ts';
 import type { Draft } from './draft.ts';
 import { type FormValues, GeneratedForm, type SubmittedValues } from './generated-form.tsx';
 import { createResource, editResource, getResourcePath, type ResourceRef, readSeenResource } from './resources.ts';
+import { formatLabel } from './schema.ts';
 import type { Seen } from '../api/precondition.ts';
 import { useImpactConfirmation } from '../reports/use-impact-confirmation.tsx';
 
@@ -28,7 +29,7 @@ interface ResourceFormProps {
   readonly onCancel?: () => void;
 }
 
-/** Creates or edits a role, user, configuration or other resource. It asks before an edit that ends access. */
+/** Creates or edits a role, user, configuration or other resource. It asks before an edit that ends access or is permanent. */
 export function ResourceForm(props: ResourceFormProps): JSX.Element {
   const { resource, seen, onSaved } = props;
   const { type } = resource;
@@ -39,7 +40,20 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
   const getName = (values: FormValues): string => (asksForName ? values.name : resource.name);
   const declare = (values: SubmittedValues): ClusterFileEntry | undefined =>
     declareResource({ type, name: getName(values) || 'NAME' }, values.stored, values.changes);
-  const confirmEdit = async (changes: JsonObject): Promise<void> => {
+  const question = `Save ${resource.name || `this ${type.noun}`}?`;
+  const confirmOneWayFlags = async (stored: JsonObject, changes: JsonObject): Promise<void> => {
+    const listChanged = (isOn: boolean): string =>
+      type.createForm.fields
+        .filter(({ name, isOneWay }) => isOneWay && changes[name] === isOn && stored[name] === !isOn)
+        .map(({ name }) => formatLabel(name))
+        .join(' and ');
+    // As in Vault, the transit engine accepts such a request and keeps the flag.
+    if (listChanged(false) !== '') throw new Error(`Not saved: ${listChanged(false)} cannot be turned off.`);
+    if (listChanged(true) !== '')
+      await confirmImpact({ question, children: `${listChanged(true)} cannot be turned off again for ${path}.` });
+  };
+  const confirmEdit = async (stored: JsonObject, changes: JsonObject): Promise<void> => {
+    await confirmOneWayFlags(stored, changes);
     // The check needs no secret value.
     const isSensitive = (key: string): boolean =>
       type.editForm.fields.some((field) => field.name === key && field.isSensitive);
@@ -48,7 +62,7 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
     );
     const change = { operation: 'write', path: `${path}${type.editSuffix}`, fields } as const;
     if (canReadReport(permissions, 'impact') && (await deniesKnownAccess(request, change)))
-      await confirmImpact({ question: `Save ${resource.name || `this ${type.noun}`}?`, change });
+      await confirmImpact({ question, change });
   };
   const read = async (): Promise<Seen<JsonObject>> => {
     const latest = await readSeenResource(request, resource);
@@ -71,7 +85,7 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
           const name = getName(values);
           const { changes, stored, precondition } = values;
           props.validate?.(changes);
-          if (stored !== undefined) await confirmEdit(changes);
+          if (stored !== undefined) await confirmEdit(stored, changes);
           const response = await (stored === undefined
             ? createResource(request, { type, name }, changes)
             : editResource(request, { type, name }, { value: stored, precondition }, changes));

@@ -18,6 +18,8 @@ export interface Field {
    */
   readonly isSecret: boolean;
   readonly isMultiline: boolean;
+  /** True for a flag that cannot be turned off once it is on. Only the form that creates a resource has it. */
+  readonly isOneWay: boolean;
   /** The default value, or undefined if the document does not state one. */
   readonly initial: unknown;
   /** The allowed values, or an empty array. If `isOpen` is set, they are only suggestions. */
@@ -61,6 +63,8 @@ export interface ResourceType {
   /** If the server generates the names, the path that creates a resource, relative to the mount. */
   readonly createPath: string | undefined;
   readonly isDeletable: boolean;
+  /** The summary of the route that deletes a resource, or an empty string. */
+  readonly deleteSummary: string;
   readonly actions: readonly ResourceAction[];
 }
 
@@ -130,6 +134,7 @@ function parseResourceType(document: MountDocument, template: string): ResourceT
     editSuffix,
     createPath: creators.find((candidate) => 'post' in asObject(paths[candidate])),
     isDeletable: 'delete' in item,
+    deleteSummary: asString(asObject(item['delete'])['summary']),
     actions: asObjectArray(hints['actions']).map(({ title, method, path }) => ({
       title: asString(title),
       method: method === 'GET' ? 'GET' : 'POST',
@@ -196,6 +201,7 @@ function parseField(
     isSensitive: display['sensitive'] === true,
     isSecret: schema['x-lockstep-secret'] === true,
     isMultiline: display['editType'] === 'textarea',
+    isOneWay: schema['x-lockstep-immutable'] === 'once-true',
     initial: schema['default'],
     allowed: asStringArray(schema['enum']),
     responseName: asString(schema['x-lockstep-response-name']) || name,

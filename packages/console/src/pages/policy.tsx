@@ -57,13 +57,14 @@ export function PolicyHeader({ name, policy, current }: PolicyHeaderProps): JSX.
   const { request, permissions } = useSession();
   const path = `sys/policies/acl/${name}`;
   const team = useDerivingTeam(path);
+  const isMissing = policy.kind === 'failed' && policy.error.status === 404;
   const isDeletable = !['', 'default', 'root'].includes(name) && team === undefined && permissions.can(path, 'delete');
   return (
     <>
       <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current={name || 'New policy'} />
       <header class="title">
         <h1 class={name === '' ? undefined : 'mono'}>{name || 'New policy'}</h1>
-        {!isDeletable || policy.kind === 'loading' ? null : (
+        {!isDeletable || policy.kind === 'loading' || isMissing ? null : (
           <ConfirmButton
             label="Delete"
             question={`Delete ${name}?`}

@@ -5,7 +5,9 @@ import { ConfirmDialog } from '../components/confirm-button.tsx';
 
 interface Question {
   readonly question: string;
-  readonly change: ProposedChange;
+  readonly change?: ProposedChange;
+  /** States a consequence that the impact check does not find. */
+  readonly children?: string;
   readonly isDangerous?: boolean;
 }
 

@@ -2,13 +2,12 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { asString, asStringArray, type JsonObject } from '../../api/fields.ts';
 import { listMounts } from '../../api/mounts.ts';
-import { encodePath, type Requester, readState } from '../../api/request.ts';
+import { encodePath, isStale, type Requester, readState } from '../../api/request.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
-import { SelectField } from '../../components/forms.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import type { ClusterFileEntry } from '../../forms/cluster-file.ts';
-import { GeneratedForm } from '../../forms/generated-form.tsx';
+import { GeneratedForm, type SubmittedValues } from '../../forms/generated-form.tsx';
 import { listEntries } from '../../forms/resources.ts';
 import { type FormSchema, readRouteForm } from '../../forms/schema.ts';
 import { buildLink } from '../../router.ts';
@@ -108,19 +107,41 @@ function AuthorityStep(props: {
   const { progress, onDone } = props;
   const { mount } = progress;
   const { request } = useSession();
-  const [options] = useQuery(mount, (signal) => readAuthorityOptions(request, mount, signal));
-  const [signer, setSigner] = useState('');
-  const withTtl = (changes: JsonObject): JsonObject => ({ ttl: signer === '' ? rootTtl : intermediateTtl, ...changes });
-  const declare = (changes: JsonObject): ClusterFileEntry => ({
+  const [options, refresh] = useQuery(mount, (signal) => readAuthorityOptions(request, mount, signal));
+  const [isPreceded, setPreceded] = useState(false);
+  const withTtl = ({ changes, choice: signer }: SubmittedValues): JsonObject => ({
+    ttl: signer === '' ? rootTtl : intermediateTtl,
+    ...changes,
+  });
+  const declare = (values: SubmittedValues): ClusterFileEntry => ({
     section: 'pki',
     name: mount,
-    fields: { common_name: '', ...withTtl(changes), ...(signer === '' ? {} : { issuer: signer }) },
+    fields: { common_name: '', ...withTtl(values), ...(values.choice === '' ? {} : { issuer: values.choice }) },
   });
+  const submit = async (values: SubmittedValues, state: SeenState): Promise<void> => {
+    try {
+      await generateCa(request, { mount, signer: values.choice, state }, withTtl(values));
+      onDone(advance(progress, declare(values)));
+    } catch (cause) {
+      if (!isStale(cause)) throw cause;
+      refresh();
+      if ((await listEntries(request, `${mount}/issuers`)).length === 0)
+        throw new Error("No CA was generated, because someone else has changed this mount's issuers. Try again.", {
+          cause,
+        });
+      setPreceded(true);
+    }
+  };
   return (
     <QueryResult query={options} resource="the CA">
       {({ hasCa, state, signers, form }) =>
         hasCa ? (
           <>
+            {isPreceded ? (
+              <p class="error" role="alert">
+                Your CA was not generated, because someone else has added one.
+              </p>
+            ) : null}
             <p>This mount already has a CA.</p>
             <button type="button" onClick={() => onDone(advance(progress))}>
               Continue
@@ -134,24 +155,17 @@ function AuthorityStep(props: {
             <GeneratedForm
               draftKey={`${mount} CA`}
               form={form}
-              submitLabel="Continue"
-              declare={({ changes }) => declare(changes)}
-              onSubmit={async ({ changes }) => {
-                await generateCa(request, { mount, signer, state }, withTtl(changes));
-                onDone(advance(progress, declare(changes)));
-              }}
-            >
-              <SelectField
-                name="signer"
-                label="Signed by"
-                value={signer}
-                onChange={setSigner}
-                choices={[
+              selection={{
+                label: 'Signed by',
+                choices: [
                   { value: '', label: 'Itself: a root CA' },
                   ...signers.map((path) => ({ value: path, label: `${path}/: an intermediate CA` })),
-                ]}
-              />
-            </GeneratedForm>
+                ],
+              }}
+              submitLabel="Continue"
+              declare={declare}
+              onSubmit={(values) => submit(values, state)}
+            />
           </>
         )
       }

@@ -70,6 +70,12 @@ export function ResourcePage({ resource, links, backLink }: ResourcePageProps): 
         />
       ) : null}
       {values === undefined ? null : <IdentityNotes stored={values} />}
+      {values !== undefined && type.mount === 'identity' && type.path === 'oidc/client' ? (
+        <ResponseFields
+          data={{ client_id: values['client_id'], client_secret: values['client_secret'] }}
+          isMasked={(field) => field === 'client_secret'}
+        />
+      ) : null}
       {values === undefined ? null : <CertificateStatus stored={values} />}
       <QueryResult query={stored} resource={`this ${type.noun}`}>
         {(found) =>
@@ -134,7 +140,7 @@ function Actions({ resource, title, state, onChange, onDeleted }: ActionsProps):
           key={action.path}
           label={action.title}
           question={`${action.title} for ${title}?`}
-          isDangerous={false}
+          isDangerous={action.isRotation}
           onConfirm={async () => {
             const response = await request(
               encodePath(action.path),
@@ -147,7 +153,14 @@ function Actions({ resource, title, state, onChange, onDeleted }: ActionsProps):
                 : { title, response },
             );
           }}
-        />
+        >
+          {action.isRotation ? (
+            <>
+              This changes <code>{getResourcePath(resource)}</code>, and cannot be undone.
+              {action.path.includes('rotate-root') ? ' Only the cluster will know the new credential.' : null}
+            </>
+          ) : undefined}
+        </ConfirmButton>
       ))}
       {type.isDeletable && permissions.can(getResourcePath(resource), 'delete') ? (
         <ConfirmButton
@@ -160,7 +173,8 @@ function Actions({ resource, title, state, onChange, onDeleted }: ActionsProps):
             onDeleted();
           }}
         >
-          This cannot be undone.
+          This deletes <code>{getResourcePath(resource)}</code>, and cannot be undone.
+          {type.isCollection || type.deleteSummary === '' ? null : ` Effect: ${type.deleteSummary}.`}
         </ConfirmButton>
       ) : null}
       {result === undefined ? null : <ResultDialog {...result} onClose={() => setResult(undefined)} />}
