@@ -3,6 +3,7 @@ import type { JsonObject } from '@lockstep/console/api/fields';
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
 import { hire } from '../integration/access/team-people/people.fixture.ts';
+import { enrollHost } from '../integration/workloads/services/diagnosis.fixture.ts';
 import { prepareNamespace, rule } from '../integration/workloads/services/team.fixture.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { grantPolicy } from '../support/tenants.fixture.ts';
@@ -242,4 +243,83 @@ browserTest("copies a field on a team's page, and keeps the input of a dialog", 
   await findButton(page, 'Remove mia').click();
   await findButton(page, 'Remove').click();
   await page.getByText('Revoked 1 certificate.').waitFor();
+});
+
+async function forceRollback(page: Page): Promise<void> {
+  const dialog = page.getByRole('dialog');
+  await findButton(dialog, 'Roll back').click();
+  await dialog.getByText('"EXTRA", which service').waitFor();
+  await dialog.getByLabel('Roll back although this breaks a service').check();
+  await findButton(dialog, 'Roll back').click();
+  await dialog.waitFor({ state: 'detached' });
+}
+
+browserTest('rolls back past an added field that a service maps', async ({ page, node }) => {
+  await node.client.write('sys/teams/undo', {});
+  const path = 'secret/data/undo/dev/web';
+  const write = (data: JsonObject) => node.data('POST', path, { data });
+  await write({ KEY: 'good' });
+  await node.data('POST', 'sys/services/undo-dev-web', { env_from: ['secret/undo/dev/web'] });
+  for (const KEY of ['typo', 'other typo']) await write({ KEY, EXTRA: 'x' });
+  await open(page, '#/secrets/secret/undo/dev/web');
+  await findButton(page, 'Roll back to version 1').click();
+  await forceRollback(page);
+  expect(await readFields(node, path)).toEqual({ KEY: 'good' });
+});
+
+browserTest('rolls back a halted rollout past an added field, and restores nothing twice', async ({ page, node }) => {
+  await node.client.write('sys/teams/halt', {});
+  const [path, service] = ['secret/data/halt/dev/web', 'sys/services/halt-dev-web'];
+  const write = (data: JsonObject) => node.data('POST', path, { data });
+  const definition = { env_from: ['secret/halt/dev/web'] };
+  await write({ KEY: 'good' });
+  await node.data('POST', service, definition);
+  const agent = await enrollHost(node.client, 'halt-1', [], 'halt-dev');
+  const send = (body: JsonObject) => agent.write(`${service}/rollout`, body, 'data.id');
+  const revision = await send({ revision: '' });
+  for (const KEY of ['typo', 'other typo']) await write({ KEY, EXTRA: 'x' });
+  await node.data('POST', service, { ...definition, env: { ALIAS: 'secret/halt/dev/web#KEY' } });
+  await send({ revision, trial: await send({ revision }), result: 'failed', error: 'the health check failed' });
+  await send({ revision });
+  await open(page, '#/services/halt-dev-web');
+  await findButton(page, 'Roll back').click();
+  await forceRollback(page);
+  expect(await readFields(node, path)).toEqual({ KEY: 'good' });
+  expect(await node.data('GET', service)).toMatchObject({ version: 3 });
+});
+
+browserTest('returns to the dialog that has unfinished input', async ({ page, node }) => {
+  await node.client.write('sys/teams/back', {});
+  await node.data('POST', 'secret/data/back/dev/web', { data: { KEY: 'a' } });
+  await node.data('POST', 'sys/services/back-dev-web', { env: { KEY: 'secret/back/dev/lost#key' } });
+  for (const [hash, button, label] of [
+    ['#/secrets/secret/back/dev/web', 'Edit metadata', 'Custom metadata'],
+    ['#/services/back-dev-web', 'Add the secret: secret/back/dev/lost', 'Value of key'],
+    ['#/teams/back', 'Add KEY to secret/back/staging/web', 'Value of KEY'],
+  ] as const) {
+    await open(page, hash);
+    await findButton(page, button).click();
+    const input = page.getByRole('dialog').getByLabel(label);
+    await input.fill('a=b');
+    await open(page, '#/tools');
+    await input.waitFor({ state: 'detached' });
+    await page.getByText('Return to unfinished input').click();
+    expect(await input.inputValue()).toBe('a=b');
+    await findButton(page, 'Cancel').click();
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+  }
+});
+
+browserTest('"New secret" says that a name is taken or not allowed', async (users) => {
+  const { page, node } = users;
+  await put(node, 'new/dev/taken', { A: '1' });
+  await switchUser(users, 'creator', rule('kv2/data/new/dev/*', 'create read update'));
+  await open(page, '#/secrets/kv2/new/');
+  await findButton(page, 'New secret').click();
+  await page.getByLabel('Name in').fill('outside');
+  await findButton(page, 'Continue').click();
+  await page.getByRole('alert').getByText('You may not write kv2/new/outside').waitFor();
+  await page.getByLabel('Name in').fill('dev/taken');
+  await findButton(page, 'Continue').click();
+  await page.getByText('This secret already exists').waitFor();
 });

@@ -129,6 +129,29 @@ test('a lead invites a person, and sees what to replace after a removal', async 
   await page.getByRole('region', { name: 'Replace' }).getByText('secret/shop/staging/orders').waitFor();
 });
 
+test('a lead who is added as a member is told that she remains a lead', async () => {
+  const { page } = await openPage();
+  await logInWithPassword(page, 'ann', password);
+  // The first addition changes a group, and the second changes nothing.
+  for (let round = 0; round < 2; round += 1) {
+    await press(page, 'Add a person');
+    await page.getByRole('textbox', { name: 'Name' }).fill('ann');
+    await press(page, 'Add');
+    await page.getByRole('dialog', { name: 'ann remains a lead' }).waitFor();
+    await press(page, 'Done');
+  }
+});
+
+test('a person whose rights come from a team is not said to have no policy', async () => {
+  const { page } = await openPage();
+  await logInWithPassword(page, 'ann', password);
+  await follow(page, 'secret/shop/dev/');
+  await follow(page, 'orders');
+  const uses = page.getByRole('region', { name: 'Who did' });
+  await uses.getByRole('row', { name: /^ann/ }).first().waitFor();
+  expect(await uses.innerText()).not.toContain('no policy');
+});
+
 test('a derived policy and group are read-only', async () => {
   const { page } = await openPage();
   await logIn(page, node.rootToken);

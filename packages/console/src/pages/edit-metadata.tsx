@@ -6,6 +6,7 @@ import { useQuery } from '../api/use-query.ts';
 import { Dialog } from '../components/forms.tsx';
 import { QueryResult } from '../components/query-result.tsx';
 import { GeneratedForm } from '../forms/generated-form.tsx';
+import { useDraft } from '../forms/use-draft.ts';
 import { type Field, type FormSchema, readRouteForm } from '../forms/schema.ts';
 import { formatDuration, formatLocalTime, useNow } from '../components/time.tsx';
 
@@ -39,10 +40,13 @@ interface MetadataFormProps extends MetadataProps {
   readonly selectFields: (form: FormSchema) => FormSchema;
 }
 
+const getDraftKey = (title: string, path: string): string => `${title} ${path}`;
+
 function MetadataButton(props: MetadataFormProps): JSX.Element | null {
   const { path, title, onDone } = props;
   const { can } = useSession().permissions;
-  const [isOpen, setOpen] = useState(false);
+  const draft = useDraft(getDraftKey(title, path));
+  const [isOpen, setOpen] = useState(draft.value !== undefined);
   if (!can(path, 'update')) return null;
   return (
     <>
@@ -86,7 +90,7 @@ function MetadataDialog({ path, title, selectFields, onDone }: MetadataFormProps
         {({ form, seen }) => (
           <GeneratedForm
             form={form}
-            draftKey={`${title} ${path}`}
+            draftKey={getDraftKey(title, path)}
             source={{ seen, read: () => readSeen(request, encodePath(path)) }}
             submitLabel="Save"
             onCancel={onDone}

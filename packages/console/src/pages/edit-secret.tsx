@@ -40,6 +40,8 @@ interface EditProps {
   /** The latest version. If the user may not read it, it has no fields, and the state of the metadata. */
   readonly secret: SecretValue;
   readonly isReadable: boolean;
+  /** True if the user asked for a new secret, but one with this name exists. */
+  readonly isNameTaken: boolean;
   readonly onDone: () => void;
   readonly onCancel: () => void;
 }
@@ -103,6 +105,7 @@ export function SecretEditor(props: EditProps): JSX.Element {
           </button>
         </span>
       </header>
+      {props.isNameTaken ? <p class="verdict late">This secret already exists. Saving changes it.</p> : null}
       {!isReadable ? (
         <p class="verdict no">
           You may not read this secret. If it exists, saving replaces all of its fields, including those that you do not

@@ -1,5 +1,6 @@
 // The buttons that delete and restore a secret or one of its versions.
 import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
 import { buildKvApiPath, buildKvPolicyPath, type KvMount } from '../api/kv.ts';
 import type { SeenState } from '../api/precondition.ts';
 import { useSession } from '../api/session.ts';
@@ -7,6 +8,7 @@ import { ActionButton } from '../components/action.tsx';
 import { ConfirmButton } from '../components/confirm-button.tsx';
 import { IfAllowed } from '../components/if-allowed.tsx';
 import { buildLink, navigate } from '../router.ts';
+import { RollbackDialog } from './rollback-dialog.tsx';
 
 interface SecretActionProps {
   readonly mount: KvMount;
@@ -97,21 +99,25 @@ export function RollbackButton(
 ): JSX.Element {
   const { mount, name, state, version, current } = props;
   const { request } = useSession();
+  const [isOpen, setOpen] = useState(false);
   return (
     <IfAllowed path={buildKvPolicyPath(mount, 'data', name)} to="update">
-      <ConfirmButton
-        label="Roll back"
-        name={`to version ${version}`}
-        question={`Roll ${name} back to version ${version}?`}
-        isDangerous={false}
-        onConfirm={async () => {
-          const body = { version, options: { cas: current } };
-          await request(buildKvApiPath(mount, 'rollback', name), { method: 'POST', precondition: state, body });
-          navigate(buildLink('secrets', [mount.path, ...name.split('/')]));
-        }}
-      >
-        This writes the fields of version {version} as version {current + 1}, which clients then read.
-      </ConfirmButton>
+      <button type="button" class="quiet" aria-label={`Roll back to version ${version}`} onClick={() => setOpen(true)}>
+        Roll back
+      </button>
+      {isOpen ? (
+        <RollbackDialog
+          question={`Roll ${name} back to version ${version}?`}
+          onClose={() => setOpen(false)}
+          onRollBack={async (force) => {
+            const body = { version, options: { cas: current, ...(force && { force }) } };
+            await request(buildKvApiPath(mount, 'rollback', name), { method: 'POST', precondition: state, body });
+            navigate(buildLink('secrets', [mount.path, ...name.split('/')]));
+          }}
+        >
+          This writes the fields of version {version} as version {current + 1}, which clients then read.
+        </RollbackDialog>
+      ) : null}
     </IfAllowed>
   );
 }

@@ -159,6 +159,7 @@ function NewSecret({
   readonly folder: string;
   readonly onClose: () => void;
 }): JSX.Element {
+  const { can } = useSession().permissions;
   return (
     <Dialog title="New secret" onClose={onClose}>
       <ActionForm
@@ -166,6 +167,8 @@ function NewSecret({
         onCancel={onClose}
         onSubmit={async (field) => {
           const name = normalizeName(field('name'));
+          if (!can(buildKvPolicyPath(mount, 'data', folder + name), 'create', 'update'))
+            throw new Error(`You may not write ${mount.path}/${folder}${name}. Choose another name or folder.`);
           navigate(buildLink('secrets', [mount.path, ...`${folder}${name}`.split('/')], { edit: 'new' }));
         }}
       >

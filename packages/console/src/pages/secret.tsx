@@ -69,6 +69,7 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
         name={name}
         secret={secret ?? { fields: {}, references: {}, version: info.current, isLive: true, state: info.state }}
         isReadable={secret !== undefined}
+        isNameTaken={query.get('edit') === 'new' && secret?.isLive === true}
         onDone={() => {
           setSaved(true);
           reload();

@@ -34,9 +34,12 @@ function Caller({ name, namespace, entity, role, hosts, token_policies: policies
           <PrincipalLink {...host} />
         </span>
       ))}
-      <p class="muted">
-        {role === null ? `token with ${policies.join(', ') || 'no policy'}` : <ObjectChain objects={[role]} />}
-      </p>
+      {/* An entity can have policies that its token does not name. */}
+      {role === null && policies.length === 0 && entity !== null ? null : (
+        <p class="muted">
+          {role === null ? `token with ${policies.join(', ') || 'no policy'}` : <ObjectChain objects={[role]} />}
+        </p>
+      )}
     </>
   );
 }

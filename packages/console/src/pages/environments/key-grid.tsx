@@ -1,14 +1,15 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { formatCount } from '../../components/count.ts';
 import { QueryResult } from '../../components/query-result.tsx';
 import { labelEnvironments } from './find-environments.ts';
 import { type Environment, readEnvironmentKeys, type SecretKeys } from './read-keys.ts';
-import { AddSecretDialog, type MissingFields } from '../services/add-secret.tsx';
+import { AddSecretDialog, getAddDraftKey, type MissingFields } from '../services/add-secret.tsx';
 import { buildKvPolicyPath } from '../../api/kv.ts';
 import { CheckTime } from '../../components/check-time.tsx';
+import { useDraft } from '../../forms/use-draft.ts';
 import { reloadPage } from '../../router.ts';
 import { CopyFieldButtons } from './copy-field.tsx';
 import { type ComparedValue, CompareValuesButton } from './value-comparison.tsx';
@@ -97,7 +98,12 @@ export function KeyGrid({
         )}
       </QueryResult>
       {missing === undefined ? null : (
-        <AddSecretDialog {...missing} onDone={refresh} onClose={() => setMissing(undefined)} />
+        <AddSecretDialog
+          key={getAddDraftKey(missing.mount.path, missing.path, missing.fields)}
+          {...missing}
+          onDone={refresh}
+          onClose={() => setMissing(undefined)}
+        />
       )}
     </>
   );
@@ -196,6 +202,28 @@ function Table({
   );
 }
 
+/** Also opens the dialog when the user returns to its unsaved input. */
+function AddButton(props: {
+  readonly target: NonNullable<SecretKeys['target']>;
+  readonly field: string;
+  readonly onOpen: () => void;
+}): JSX.Element {
+  const {
+    target: { mount, path },
+    field,
+    onOpen,
+  } = props;
+  const draft = useDraft(getAddDraftKey(mount.path, path, [field]));
+  useEffect(() => {
+    if (draft.value !== undefined) onOpen();
+  }, []);
+  return (
+    <button type="button" class="quiet" aria-label={`Add ${field} to ${mount.path}/${path}`} onClick={onOpen}>
+      Add
+    </button>
+  );
+}
+
 function SecretRows({
   name,
   cells,
@@ -238,14 +266,7 @@ function SecretRows({
               <td class={style}>
                 {state === 'present' ? <span role="img" aria-label={label} /> : <span>{label}</span>}
                 {target === undefined ? null : (
-                  <button
-                    type="button"
-                    class="quiet"
-                    aria-label={`Add ${key} to ${target.mount.path}/${target.path}`}
-                    onClick={() => add(target, key)}
-                  >
-                    Add
-                  </button>
+                  <AddButton target={target} field={key} onOpen={() => add(target, key)} />
                 )}
               </td>
             );

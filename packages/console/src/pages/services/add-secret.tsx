@@ -9,6 +9,7 @@ import { rowsToSecret, secretToRows } from '../secret-rows.ts';
 import type { JsonObject } from '../../api/fields.ts';
 import type { Seen } from '../../api/precondition.ts';
 import { EditStatus } from '../../forms/edit-status.tsx';
+import { useDraft } from '../../forms/use-draft.ts';
 import { useEdit } from '../../forms/use-edit.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { QueryResult } from '../../components/query-result.tsx';
@@ -20,6 +21,9 @@ interface AddSecretProps {
   readonly onDone: () => void;
 }
 
+export const getAddDraftKey = (mountPath: string, path: string, fields: readonly string[]): string =>
+  `add ${fields.join()} to ${mountPath}/${path}`;
+
 /**
  * Button that adds a secret or the fields that a service lacks.
  * It renders nothing if the token may not write the secret.
@@ -27,7 +31,8 @@ interface AddSecretProps {
 export function AddSecretButton(props: AddSecretProps & { readonly exists: boolean }): JSX.Element | null {
   const { missing, exists, onDone } = props;
   const { mounts, permissions } = useSession();
-  const [isOpen, setOpen] = useState(false);
+  const draft = useDraft(getAddDraftKey(missing.mount, missing.path, missing.fields));
+  const [isOpen, setOpen] = useState(draft.value !== undefined);
   const type = mounts.find(({ path }) => path === missing.mount)?.type;
   const mount = { path: missing.mount, description: '', isVersioned: type === 'kv-v2' };
   if (type === undefined || !permissions.can(buildKvPolicyPath(mount, 'data', missing.path), 'create', 'update'))
@@ -73,7 +78,7 @@ function AddFieldsForm(props: AddSecretDialogProps & { readonly secret: SecretVa
   const { mount, path, fields: missing, onDone, onClose } = props;
   const session = useSession();
   const edit = useEdit({
-    draftKey: `add ${missing.join()} to ${mount.path}/${path}`,
+    draftKey: getAddDraftKey(mount.path, path, missing),
     seen: toSeen(props.secret),
     read: async () => toSeen(await findSecret(session, mount, path)),
     toInput: () => secretToRows(Object.fromEntries(missing.map((name) => [name, '']))),

@@ -2,15 +2,15 @@ import { isJsonObject } from '@lockstep/contract/json';
 import { describeRolloutChange, listRolloutChanges, type RolloutChange } from '@lockstep/reports/rollout-changes';
 import type { RolloutStatus } from '@lockstep/reports/rollout-status';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { buildKvApiPath, buildKvPolicyPath } from '../../api/kv.ts';
 import { type Session, useSession } from '../../api/session.ts';
 import { toApiError } from '../../api/use-query.ts';
-import { ConfirmDialog } from '../../components/confirm-button.tsx';
 import { ActionButton } from '../../components/action.tsx';
 import { type SeenState, unknownState } from '../../api/precondition.ts';
 import { readState } from '../../api/request.ts';
 import { findServiceVersion, replaceService } from '../../api/services.ts';
+import { RollbackDialog } from '../rollback-dialog.tsx';
 
 interface HaltedRolloutProps {
   readonly name: string;
@@ -25,14 +25,20 @@ export function HaltedRollout({ name, rollout, onChange }: HaltedRolloutProps): 
   const [states, setStates] = useState<readonly SeenState[]>();
   const changes = listRolloutChanges(rollout);
   const steps = changes.flatMap((change) => planRollback(session, name, change) ?? []);
-  const rollBack = async (): Promise<void> => {
-    for (const [at, { description, run }] of steps.entries())
-      await run(states?.[at] ?? unknownState).catch((error: unknown) => {
+  /** A further attempt in the same dialog starts at the step that failed, and can force only that step. */
+  const restoredCount = useRef(0);
+  const rollBack = async (force: boolean): Promise<void> => {
+    const first = restoredCount.current;
+    for (const [at, { description, run }] of [...steps.entries()].slice(first)) {
+      await run(states?.[at] ?? unknownState, force && at === first).catch((error: unknown) => {
         const restored = steps.slice(0, at).map((step) => `Restored ${step.description}. `);
         throw new Error(
           `${restored.join('')}Could not restore ${description}: ${toApiError(error).message}. Cancel to see the current state.`,
+          { cause: error },
         );
       });
+      restoredCount.current = at + 1;
+    }
   };
   return (
     <section class="notice refused" aria-label="Rollout">
@@ -53,12 +59,11 @@ export function HaltedRollout({ name, rollout, onChange }: HaltedRolloutProps): 
         <p class="muted">A rollback needs an earlier version of all that changed, and permission to update it.</p>
       )}
       {states !== undefined ? (
-        <ConfirmDialog
-          label="Roll back"
+        <RollbackDialog
           question={`Roll back ${name}?`}
-          isDangerous={false}
-          onConfirm={rollBack}
+          onRollBack={rollBack}
           onClose={() => {
+            restoredCount.current = 0;
             setStates(undefined);
             onChange();
           }}
@@ -70,7 +75,7 @@ export function HaltedRollout({ name, rollout, onChange }: HaltedRolloutProps): 
           {changes.some(({ path }) => path === undefined)
             ? " Change the service's file too, or lockstep apply will undo this."
             : ''}
-        </ConfirmDialog>
+        </RollbackDialog>
       ) : null}
     </section>
   );
@@ -80,7 +85,7 @@ interface RollbackStep {
   readonly description: string;
   readonly readState: () => Promise<SeenState>;
   /** Also writes with check-and-set, so that a correction made since the page was loaded is not undone. */
-  readonly run: (precondition: SeenState) => Promise<unknown>;
+  readonly run: (precondition: SeenState, force: boolean) => Promise<unknown>;
 }
 
 /** Returns undefined if a version is missing, or if the token may not write. */
@@ -106,11 +111,13 @@ function planRollback(
   const mount = { ...found, description: '', isVersioned: true };
   const secret = path.slice(found.path.length + 1);
   if (!permissions.can(buildKvPolicyPath(mount, 'data', secret), 'update')) return undefined;
-  const body = { version: from, options: { cas: to } };
   const stateKind = permissions.can(buildKvPolicyPath(mount, 'metadata', secret), 'read') ? 'metadata' : 'data';
   return {
     description,
     readState: () => readState(request, buildKvApiPath(mount, stateKind, secret)),
-    run: (precondition) => request(buildKvApiPath(mount, 'rollback', secret), { method: 'POST', precondition, body }),
+    run: (precondition, force) => {
+      const body = { version: from, options: { cas: to, ...(force && { force }) } };
+      return request(buildKvApiPath(mount, 'rollback', secret), { method: 'POST', precondition, body });
+    },
   };
 }

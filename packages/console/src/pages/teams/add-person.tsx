@@ -1,3 +1,4 @@
+import type { TeamPerson } from '@lockstep/reports/team-people';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { asString } from '../../api/fields.ts';
@@ -10,18 +11,24 @@ import { MaskedValue } from '../../components/masked-value.tsx';
 import { formatLocalTime } from '../../components/time.tsx';
 import { OnlyCopyDialog } from '../../components/only-copy-dialog.tsx';
 import { useDraft } from '../../forms/use-draft.ts';
-import type { SeenState } from '../../api/precondition.ts';
+import type { Seen } from '../../api/precondition.ts';
 
 const roles = [
   { value: 'member', label: 'Member: uses the open environments' },
   { value: 'lead', label: 'Lead: uses all environments, and manages people' },
 ];
 
+interface Addition {
+  readonly response: ApiResponse;
+  /** True if a lead was added as a member. An addition never takes a role away. */
+  readonly remainsLead: boolean;
+}
+
 /** Button that adds a person to a team, and shows her invitation if she has no login. */
 export function AddPersonButton(props: {
   readonly team: string;
   /** Undefined while the list of people cannot be read. */
-  readonly state: SeenState | undefined;
+  readonly people: Seen<readonly TeamPerson[]> | undefined;
   readonly onDone: () => void;
 }): JSX.Element {
   const { request } = useSession();
@@ -32,19 +39,24 @@ export function AddPersonButton(props: {
     draft.set(undefined);
     setOpen(false);
   };
-  const [added, setAdded] = useState<ApiResponse>();
+  const [added, setAdded] = useState<Addition>();
   const submit = async (field: (name: string) => string): Promise<void> => {
-    if (props.state === undefined) {
+    if (props.people === undefined) {
       props.onDone();
       throw new Error('Nobody was added, because the list of people could not be read. Try again.');
     }
     const body = { name: field('name').trim(), lead: field('role') === 'lead' };
+    const { value: people, state } = props.people;
     // After a refusal, the page shows the current people before the user tries again.
-    setAdded(
-      await request(getPeoplePath(props.team, 'add'), { method: 'POST', precondition: props.state, body }).finally(
-        props.onDone,
-      ),
+    const response = await request(getPeoplePath(props.team, 'add'), {
+      method: 'POST',
+      precondition: state,
+      body,
+    }).finally(props.onDone);
+    const wasLead = people.some(
+      ({ kind, name, role }) => kind === 'person' && name === response.data['name'] && role === 'lead',
     );
+    setAdded({ response, remainsLead: wasLead && !body.lead });
     close();
   };
   return (
@@ -73,21 +85,24 @@ export function AddPersonButton(props: {
           </ActionForm>
         </Dialog>
       ) : null}
-      {added === undefined ? null : <AddedDialog response={added} onClose={() => setAdded(undefined)} />}
+      {added === undefined ? null : <AddedDialog {...added} team={props.team} onClose={() => setAdded(undefined)} />}
     </div>
   );
 }
 
-function AddedDialog(props: { readonly response: ApiResponse; readonly onClose: () => void }): JSX.Element {
+function AddedDialog(props: Addition & { readonly team: string; readonly onClose: () => void }): JSX.Element {
   const { namespace } = useSession();
   const { data } = props.response;
   const name = asString(data['name']);
+  const outcome = data['state'] === 'added' ? `Added ${name}` : `${name} already has this role`;
   if (data['state'] !== 'invited')
     return (
-      <Dialog
-        title={data['state'] === 'added' ? `Added ${name}` : `${name} already has this role`}
-        onClose={props.onClose}
-      >
+      <Dialog title={props.remainsLead ? `${name} remains a lead` : outcome} onClose={props.onClose}>
+        {props.remainsLead ? (
+          <p>
+            To make a lead a member, run <code>lockstep team remove {props.team} NAME --lead</code>.
+          </p>
+        ) : null}
         <button type="button" onClick={props.onClose}>
           Done
         </button>

@@ -63,7 +63,7 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
         }
       </QueryResult>
       {mayChange && query.kind !== 'loading' ? (
-        <AddPersonButton team={team.name} state={query.kind === 'loaded' ? state : undefined} onDone={refresh} />
+        <AddPersonButton team={team.name} people={query.kind === 'loaded' ? query.value : undefined} onDone={refresh} />
       ) : null}
       {leaving === undefined ? null : (
         <ConfirmDialog
