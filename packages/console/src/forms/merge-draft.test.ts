@@ -1,14 +1,29 @@
 import { expect, it } from 'vitest';
 import { mergeDraft } from './merge-draft.ts';
-import type { FormSchema } from './schema.ts';
+import type { Field, FormSchema } from './schema.ts';
 
-const form = {
+const plain: Field = {
+  name: 'bound_cidrs',
+  type: 'list',
+  description: '',
+  isRequired: false,
+  isCommon: true,
+  isSensitive: false,
+  isSecret: false,
+  isMultiline: false,
+  isOneWay: false,
+  initial: undefined,
+  allowed: [],
+  isOpen: false,
+  choicesPath: '',
+  responseName: '',
+  indicator: '',
+};
+const form: FormSchema = {
+  summary: '',
   update: 'merge',
-  fields: [
-    { name: 'bound_cidrs', type: 'list', choicesPath: '' },
-    { name: 'password', type: 'string', isSensitive: true },
-  ],
-} as unknown as FormSchema;
+  fields: [plain, { ...plain, name: 'password', type: 'string', isSensitive: true }],
+};
 
 it('combines removals from a list', () => {
   const merged = mergeDraft(

@@ -70,7 +70,8 @@ describe('invitations', () => {
     await HostMachine.enroll(node, 'web-1');
     await node.data('POST', 'identity/entity', { name: 'host-admin', policies: ['shop'] });
     await expect(invite(node, 'web', 'web-2', token)).rejects.toThrow('permission denied');
-    await expect(invite(node, 'db', 'web-1', token)).rejects.toThrow('first run lockstep host remove web-1');
+    await expect(invite(node, 'db', 'web-1', token)).rejects.toThrow('is taken; choose another name');
+    await expect(invite(node, 'db', 'web-1')).rejects.toThrow('first run lockstep host remove web-1');
     await expect(invite(node, 'db', 'admin', token)).rejects.toThrow('host-admin');
     await expect(invite(node, 'db', 'Web_1', token)).rejects.toThrow('lower-case');
     expect((await remove('web-1', 'db', token)).status).toBe(404);
