@@ -1,5 +1,6 @@
 // Tests that an administrator can finish her jobs in the browser, and that their pages name the people involved.
 import { expect } from 'vitest';
+import { TestCluster } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { getAt } from '../support/get-at.ts';
 import { closeOnlyCopy, logInWithPassword, logOut } from './browser.ts';
@@ -262,6 +263,133 @@ browserTest('does not offer to delete a policy that does not exist', async ({ pa
   await open(page, '#/access/policy/missing');
   await page.getByText('Could not find this policy').waitFor();
   expect(await findButton(page, 'Delete').count()).toBe(0);
+});
+
+browserTest('offers only signers that have a CA, and leaves no key after a failed signing', async ({ page, node }) => {
+  for (const path of ['empty', 'parent']) await node.data('POST', `sys/mounts/${path}`, { type: 'pki' });
+  const createRoot = (): Promise<unknown> =>
+    node.data('POST', 'parent/root/generate/internal', { common_name: 'Parent', key_type: 'ec' });
+  await createRoot();
+  await open(page, '#/setup/ca?mount=child');
+  await findButton(page, 'Continue').click();
+  await page.getByLabel('Signed by').selectOption('parent');
+  expect(await page.getByLabel('Signed by').innerText()).not.toContain('empty/');
+  await page.getByLabel('Common name').fill('Child');
+  await node.call('DELETE', 'parent/root');
+  await findButton(page, 'Continue').click();
+  await page.getByRole('alert').waitFor();
+  expect((await node.call('GET', 'child/keys?list=true')).status).toBe(404);
+  await createRoot();
+  await findButton(page, 'Continue').click();
+  await page.getByLabel('Allowed domains', { exact: true }).waitFor();
+  expect((await node.data('GET', 'child/keys?list=true'))['keys']).toHaveLength(1);
+  expect((await node.data('GET', 'child/issuer/default'))['ca_chain']).toHaveLength(2);
+});
+
+browserTest('offers only existing mounts in a guide if the user may not enable one', async ({ page, node }) => {
+  await node.data('POST', 'sys/mounts/own', { type: 'pki' });
+  await node.data('POST', 'sys/policies/acl/own', { policy: 'path "own/*" { capabilities = ["read", "update"] }' });
+  await node.data('POST', 'auth/userpass/users/fay', { password, token_policies: ['own'] });
+  await logOut(page);
+  await logInWithPassword(page, 'fay', password);
+  await page.getByRole('navigation', { name: 'Sections' }).waitFor();
+  await open(page, '#/setup/database');
+  await page.getByText('do not allow enabling a mount, and you have access to no database mount').waitFor();
+  expect(await findButton(page, 'Continue').count()).toBe(0);
+  await open(page, '#/setup/ca');
+  expect(await page.getByLabel('Mount path').inputValue()).toBe('own');
+  await findButton(page, 'Continue').click();
+  await page.getByLabel('Common name').waitFor();
+});
+
+browserTest('says that a new name must have no slash, unless its collection allows one', async ({ page, node }) => {
+  await open(page, '#/access/method/userpass/users/');
+  await page.getByLabel('Password', { exact: true }).fill('another');
+  for (const name of ['ada/password', 'team/ada']) {
+    await page.getByLabel('Name', { exact: true }).fill(name);
+    await findButton(page, 'Create').click();
+    await page.getByText(`The name ${name} is not allowed for this user. Enter a name without a slash.`).waitFor();
+  }
+  await node.data('POST', 'sys/auth/ldap', { type: 'ldap' });
+  await open(page, '#/access/method/ldap/groups/');
+  await page.getByRole('heading', { name: 'New group' }).waitFor();
+  await page.getByLabel('Name', { exact: true }).fill('sales/north');
+  await findButton(page, 'Create').click();
+  await page.getByRole('heading', { name: 'Groups' }).waitFor();
+  expect((await node.call('GET', 'auth/ldap/groups/sales/north')).status).toBe(200);
+});
+
+browserTest('treats a secret ID as the only copy, but not a role ID', async ({ page, node }) => {
+  await node.data('POST', 'sys/auth/approle', { type: 'approle' });
+  await node.data('POST', 'auth/approle/role/web', {});
+  await open(page, '#/access/method/approle/role/web');
+  await findButton(page, 'Show the role ID').click();
+  await findButton(page.getByRole('dialog'), 'Show the role ID').click();
+  await findButton(page, 'Show role_id').click();
+  await findButton(page, 'Done').press('Enter');
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  await findButton(page, 'Generate a secret ID').click();
+  await findButton(page.getByRole('dialog'), 'Generate a secret ID').click();
+  await closeOnlyCopy(page);
+});
+
+browserTest('tells an effect that is not evaluated from a failed check', async ({ page, node }) => {
+  await node.data('POST', 'sys/mounts/hosts', { type: 'ssh' });
+  await node.data('POST', 'hosts/config/ca', { key_type: 'ed25519' });
+  await open(page, '#/engines/hosts/config%2Fca');
+  await findButton(page, 'Delete').click();
+  expect(await page.getByRole('dialog').getByRole('alert').innerText()).toContain('The effect is not evaluated');
+});
+
+for (const leavesPage of [false, true])
+  browserTest(`merges a first configuration with another person's (leaves page: ${leavesPage})`, async (users) => {
+    const { page, node } = users;
+    const mount = `workloads-${leavesPage}`;
+    await node.data('POST', `sys/mounts/${mount}`, { type: 'spiffe' });
+    await open(page, `#/engines/${mount}/config`);
+    await page.getByLabel('Trust domain').fill('example.org');
+    await page.getByLabel('Bundle refresh hint').fill('7m');
+    await node.data('POST', `${mount}/config`, { trust_domain: 'example.org', key_lifetime: '48h' });
+    if (leavesPage) {
+      await open(page, '#/access');
+      await page.getByText('Token capabilities').waitFor();
+      await findButton(page, 'Return to unfinished input').click();
+    }
+    await findButton(page, 'Save').click();
+    await page.getByRole('alert').getByText('Not saved: someone else has changed').waitFor();
+    expect(await page.getByLabel('Key lifetime').inputValue()).toBe('48h');
+    expect(await page.getByLabel('Bundle refresh hint').inputValue()).toBe('7m');
+    await page.getByLabel('Replace their change').check();
+    await findButton(page, 'Save').click();
+    await page.getByRole('heading', { name: `${mount}/` }).waitFor();
+    await open(page, `#/engines/${mount}/config`);
+    expect(await page.getByLabel('Key lifetime').inputValue()).toBe('48h');
+    expect(await page.getByLabel('Bundle refresh hint').inputValue()).toBe('7m');
+    expect(await findButton(page, 'Return to unfinished input').count()).toBe(0);
+  });
+
+browserTest('sets up the CA of the mount whose issuers are shown', async ({ page, node }) => {
+  await node.data('POST', 'sys/mounts/bare', { type: 'pki' });
+  await page.reload();
+  await open(page, '#/certificates/bare');
+  await page.getByRole('link', { name: 'Issuers' }).click();
+  await page.getByRole('link', { name: 'Set up a certificate authority' }).click();
+  expect(await page.getByLabel('Mount path').inputValue()).toBe('bare');
+});
+
+browserTest("counts other people's key shares after the user's own", async ({ page }) => {
+  await using cluster = await TestCluster.create({ isInProcess: true, change: (config) => ({ ...config, seals: [] }) });
+  const node = cluster.first;
+  await node.open();
+  const { body } = await node.call('PUT', 'sys/init', { body: { secret_shares: 3, secret_threshold: 3 } });
+  node.rootToken = String(body['root_token']);
+  await node.call('PUT', 'sys/seal');
+  await page.goto(`${node.http}/ui/`);
+  await page.getByLabel('Key share', { exact: true }).fill(String(getAt(body, 'keys.0')));
+  await findButton(page, 'Submit share').click();
+  await page.getByText('1 of 3').waitFor();
+  await node.call('PUT', 'sys/unseal', { body: { key: String(getAt(body, 'keys.1')) } });
+  await page.getByText('2 of 3').waitFor();
 });
 
 async function createAppToken(node: TestNode): Promise<{ readonly token: string; readonly accessor: string }> {

@@ -203,6 +203,11 @@ export function encodePath(path: string): string {
   return path.split('/').map(encodeURIComponent).join('/');
 }
 
+/** Reports whether the server refused to create an object because it exists. */
+export function isAlreadyCreated(error: unknown): boolean {
+  return error instanceof ApiError && error.subcode === 'exists';
+}
+
 /** Reports whether the server refused a change because the state that it named has changed. */
 export function isStale(error: unknown): boolean {
   return error instanceof ApiError && error.subcode === 'stale';

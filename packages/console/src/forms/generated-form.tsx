@@ -47,6 +47,8 @@ interface GeneratedFormProps {
   readonly form: FormSchema;
   /** The stored values, or undefined for a new resource. */
   readonly source?: EditSource<JsonObject> | undefined;
+  /** For a resource with a fixed path. If someone else creates it first, the input is merged with the result. */
+  readonly readCreated?: (() => Promise<Seen<JsonObject> | undefined>) | undefined;
   /** For a form that stays open: the text that follows a successful save, until the next input. */
   readonly savedMessage?: string;
   /** Suggested inputs, which count as changes. */
@@ -80,7 +82,8 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
   const { form, source, presets = {}, nameField, declare, onCancel, savePath, savedMessage } = props;
   const { can } = useSession().permissions;
   const edit = useEdit({
-    ...(source ?? { seen: nothingStored, read: async () => nothingStored }),
+    ...(source ?? { seen: nothingStored, read: async () => (await props.readCreated?.()) ?? nothingStored }),
+    mergesCreation: props.readCreated !== undefined,
     draftKey: props.draftKey,
     keepNewer: savedMessage === undefined ? undefined : keepNewer,
     toInput: (): FormInput => ({ name: nameField?.value ?? '', choice: '', draft: presets }),
@@ -90,14 +93,14 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
     },
   });
   const { name, choice, draft } = edit.input;
-  const stored = source === undefined ? undefined : edit.base;
+  const stored = edit.base === nothingStored.value ? undefined : edit.base;
   const [isSaved, setSaved] = useState(false);
   const getValues = (state: SeenState): SubmittedValues => ({
     name: name.trim(),
     choice,
     changes: collectChanges(form, stored, draft),
     stored,
-    precondition: source === undefined ? 'create' : state,
+    precondition: stored === undefined ? 'create' : state,
   });
   const submit = async (): Promise<void> => {
     setSaved(false);

@@ -73,8 +73,11 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
     <>
       <GeneratedForm
         form={seen === undefined ? type.createForm : type.editForm}
-        draftKey={seen === undefined ? `new ${path} ${JSON.stringify(props.presets)}` : path}
+        draftKey={seen === undefined && type.isCollection ? `new ${path} ${JSON.stringify(props.presets)}` : path}
         source={seen && { seen, read }}
+        readCreated={
+          type.isCollection || type.editForm.update === 'none' ? undefined : () => readSeenResource(request, resource)
+        }
         presets={seen === undefined ? props.presets : undefined}
         nameField={asksForName ? { label: 'Name', value: resource.name } : undefined}
         submitLabel={props.submitLabel ?? (seen === undefined && type.isCollection ? 'Create' : 'Save')}

@@ -1,8 +1,8 @@
 // Reads and writes the resources that schema.ts discovers.
 import { asObject, asObjectArray, asString, asStringArray, type JsonObject } from '../api/fields.ts';
-import { type ApiResponse, encodePath, hasStatus, type Requester, ApiError } from '../api/request.ts';
+import { type ApiResponse, encodePath, hasStatus, isAlreadyCreated, type Requester, ApiError } from '../api/request.ts';
 import { buildEditBody } from './draft.ts';
-import type { ResourceType } from './schema.ts';
+import { readRouteTemplate, type ResourceType } from './schema.ts';
 import type { Precondition, Seen } from '../api/precondition.ts';
 
 /** One resource. `name` is empty for a configuration, and for a new resource whose name the server generates. */
@@ -54,9 +54,19 @@ export async function createResource(
   const path = type.createPath === undefined ? getResourcePath(resource) : `${type.mount}/${type.createPath}`;
   if (type.isCollection && type.createPath === undefined && name === '')
     throw new Error(`Enter a name for the ${type.noun}.`);
+  const hasSlash = name.includes('/');
+  const slashMessage = `The name ${name} is not allowed for this ${type.noun}. Enter a name without a slash.`;
+  // A slash can select another route, such as `users/ada/password`, which would change an existing resource.
+  const template = hasSlash ? await readRouteTemplate(request, path) : undefined;
+  if (template !== undefined && template.replace(/\/\{\w+\}$/, '') !== `${type.mount}/${type.path}`)
+    throw new Error(slashMessage);
   try {
     return await request(encodePath(path), { method: 'POST', precondition: 'create', body });
   } catch (error) {
+    if (hasSlash && template === undefined && (hasStatus(error, 404) || hasStatus(error, 405)))
+      throw new Error(slashMessage, { cause: error });
+    if (isAlreadyCreated(error) && !type.isCollection && type.editForm.update === 'none')
+      throw new Error(`Not saved: someone else has created ${path}. Reload the page to see it.`, { cause: error });
     if (!hasStatus(error, 400) || type.createPath !== undefined) throw error;
     // The server refuses any precondition on a path whose read has no state, such as a plugin's.
     const found = await request(encodePath(path)).catch((cause: unknown) =>

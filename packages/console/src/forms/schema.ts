@@ -92,6 +92,13 @@ export async function readRouteForm(request: Requester, path: string, signal?: A
   return parseForm('', asObject(items.find((item) => 'post' in item)?.['post']));
 }
 
+/** Returns the path template of the one route that serves `path`, or undefined if the server names no single route. */
+export async function readRouteTemplate(request: Requester, path: string): Promise<string | undefined> {
+  const { data } = await request(`sys/internal/help/${encodePath(path)}`);
+  const templates = Object.keys(asObject(asObject(data['openapi'])['paths']));
+  return templates.length === 1 ? templates[0]?.slice(1) : undefined;
+}
+
 /** Finds the resources that a mount can read and write. Resources with hints come first. */
 export function listResourceTypes(document: MountDocument): readonly ResourceType[] {
   const hasHints = (template: string): number => Number('x-lockstep-form' in getWrite(document, template));

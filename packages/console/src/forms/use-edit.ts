@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { Seen } from '../api/precondition.ts';
-import { isStale, hasStatus } from '../api/request.ts';
+import { isAlreadyCreated, isStale, hasStatus } from '../api/request.ts';
 import { useDraft } from './use-draft.ts';
 
 /** A stored object as the page showed it, and the means to read it again. */
@@ -23,6 +23,8 @@ interface EditOptions<Stored, Input> extends EditSource<Stored> {
   readonly toInput: (stored: Stored) => Input;
   /** Applies the changes from `base` to `input` to `latest`. */
   readonly merge: (base: Stored, input: Input, latest: Stored) => Merged<Input>;
+  /** Whether a creation that finds the object present is merged like a stale edit. */
+  readonly mergesCreation?: boolean;
   /** For a form that is still shown after a save: returns the input that was entered after `sent`. */
   readonly keepNewer?: ((sent: Input, input: Input) => Input) | undefined;
 }
@@ -82,7 +84,7 @@ export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edi
     try {
       await write(base);
     } catch (error) {
-      if (isStale(error)) rebase(await read());
+      if (isStale(error) || (options.mergesCreation === true && isAlreadyCreated(error))) rebase(await read());
       throw error;
     }
     if (keepNewer === undefined) return draft.set(undefined);

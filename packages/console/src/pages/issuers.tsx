@@ -31,7 +31,7 @@ export function IssuersView({ mount, type }: { readonly mount: string; readonly 
           {issuers.length === 0 ? (
             <EmptyState title="This mount has no issuer">
               {type === 'pki' ? (
-                <a href={buildLink('setup', ['ca'])}>Set up a certificate authority</a>
+                <a href={buildLink('setup', ['ca'], { mount })}>Set up a certificate authority</a>
               ) : (
                 <a href={buildLink('engines', [mount, 'config'])}>Set the trust domain</a>
               )}

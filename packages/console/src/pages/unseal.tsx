@@ -9,10 +9,11 @@ import { ErrorMessage } from '../components/notices.tsx';
 /** Page that collects key shares until the node is unsealed. */
 export function UnsealPage({ status }: { readonly status: JsonObject }): JSX.Element {
   const [errorMessage, setErrorMessage] = useState('');
-  const [progress, setProgress] = useState<number>();
+  // The response to a share is newer than `status` only until the next poll.
+  const [submitted, setSubmitted] = useState<{ readonly after: JsonObject; readonly progress: number }>();
   if (status['initialized'] !== true) return <NotInitialised />;
   const needed = asNumber(status['t']);
-  const given = progress ?? asNumber(status['progress']);
+  const given = submitted?.after === status ? submitted.progress : asNumber(status['progress']);
 
   const submitShare = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
@@ -25,7 +26,7 @@ export function UnsealPage({ status }: { readonly status: JsonObject }): JSX.Ele
         precondition: { exempt: 'operation' },
         body: { key: asString(new FormData(form).get('key')).trim() },
       });
-      setProgress(asNumber(data['progress']));
+      setSubmitted({ after: status, progress: asNumber(data['progress']) });
       form.reset();
     } catch (error) {
       setErrorMessage(toApiError(error).message);

@@ -61,12 +61,20 @@ function Impact(props: ImpactCheckProps): JSX.Element {
       </p>
     );
   if (query.kind === 'failed')
-    return query.error.status === 403 ? <NotAllowed {...props} /> : <FailedCheck reason={query.error.message} />;
+    return query.error.status === 403 ? (
+      <NotAllowed {...props} />
+    ) : (
+      <UnknownEffect title="The check failed" reason={query.error.message} />
+    );
   const { report, select } = query.value;
   const [unevaluated] = report.unevaluated;
   return (
     <>
-      {unevaluated === undefined ? <Verdict {...report} /> : <FailedCheck reason={unevaluated.reason} />}
+      {unevaluated === undefined ? (
+        <Verdict {...report} />
+      ) : (
+        <UnknownEffect title="The effect is not evaluated" reason={unevaluated.reason} />
+      )}
       <PagedTable title="Affected uses" source={select(({ impacted }) => impacted)} columns={columns} />
       <PagedTable
         title="Affected dependents"
@@ -98,10 +106,10 @@ function Verdict({
   );
 }
 
-function FailedCheck({ reason }: { readonly reason: string }): JSX.Element {
+function UnknownEffect({ title, reason }: { readonly title: string; readonly reason: string }): JSX.Element {
   return (
     <div class="notice refused" role="alert">
-      <strong>The check failed, so this change may deny callers</strong>
+      <strong>{title}, so this change may deny callers</strong>
       <p>{reason}</p>
     </div>
   );

@@ -2,9 +2,10 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { asString, asStringArray, type JsonObject } from '../../api/fields.ts';
 import { listMounts } from '../../api/mounts.ts';
+import type { Permissions } from '../../api/permissions.ts';
 import { encodePath, isStale, type Requester, readState } from '../../api/request.ts';
 import { useSession } from '../../api/session.ts';
-import { useQuery } from '../../api/use-query.ts';
+import { toApiError, useQuery } from '../../api/use-query.ts';
 import { QueryResult } from '../../components/query-result.tsx';
 import type { ClusterFileEntry } from '../../forms/cluster-file.ts';
 import { GeneratedForm, type SubmittedValues } from '../../forms/generated-form.tsx';
@@ -78,6 +79,7 @@ const omittedFields = ['format', 'private_key_format', 'remove_roots_from_chain'
 
 async function readAuthorityOptions(
   request: Requester,
+  permissions: Permissions,
   mount: string,
   signal: AbortSignal,
 ): Promise<{
@@ -88,16 +90,29 @@ async function readAuthorityOptions(
 }> {
   // The state is read first, so that it is never newer than the list.
   const state = await readState(request, `${encodePath(mount)}/config/issuers`, signal);
-  const [issuers, mounts, form] = await Promise.all([
+  const [issuers, signers, form] = await Promise.all([
     listEntries(request, `${mount}/issuers`, signal),
-    listMounts(request, 'secret', signal),
+    listSigners(request, permissions, signal),
     readRouteForm(request, `${mount}/root/generate/internal`, signal),
   ]);
   const fields = form.fields
     .filter(({ name }) => !omittedFields.includes(name))
     .map((field) => ({ ...field, isRequired: field.name === 'common_name' }));
-  const signers = mounts.filter(({ type, path }) => type === 'pki' && path !== mount).map(({ path }) => path);
   return { hasCa: issuers.length > 0, state, signers, form: { ...form, fields } };
+}
+
+/** Lists the mounts whose default issuer has a key, and which the user may ask to sign an intermediate CA. */
+async function listSigners(request: Requester, { can }: Permissions, signal: AbortSignal): Promise<readonly string[]> {
+  const candidates = (await listMounts(request, 'secret', signal)).filter(
+    ({ type, path }) => type === 'pki' && can(`${path}/root/sign-intermediate`, 'update'),
+  );
+  const signers = await Promise.all(
+    candidates.map(async ({ path }) => {
+      const issuers = await listEntries(request, `${path}/issuers`, signal);
+      return issuers.some(({ info }) => info['is_default'] === true && asString(info['key_id']) !== '') ? [path] : [];
+    }),
+  );
+  return signers.flat();
 }
 
 function AuthorityStep(props: {
@@ -106,8 +121,8 @@ function AuthorityStep(props: {
 }): JSX.Element {
   const { progress, onDone } = props;
   const { mount } = progress;
-  const { request } = useSession();
-  const [options, refresh] = useQuery(mount, (signal) => readAuthorityOptions(request, mount, signal));
+  const { request, permissions } = useSession();
+  const [options, refresh] = useQuery(mount, (signal) => readAuthorityOptions(request, permissions, mount, signal));
   const [isPreceded, setPreceded] = useState(false);
   const withTtl = ({ changes, choice: signer }: SubmittedValues): JsonObject => ({
     ttl: signer === '' ? rootTtl : intermediateTtl,
@@ -123,8 +138,9 @@ function AuthorityStep(props: {
       await generateCa(request, { mount, signer: values.choice, state }, withTtl(values));
       onDone(advance(progress, declare(values)));
     } catch (cause) {
-      if (!isStale(cause)) throw cause;
+      // A failed signing also changes the mount's state, because it adds and deletes a key.
       refresh();
+      if (!isStale(cause)) throw cause;
       if ((await listEntries(request, `${mount}/issuers`)).length === 0)
         throw new Error("No CA was generated, because someone else has changed this mount's issuers. Try again.", {
           cause,
@@ -199,11 +215,26 @@ async function generateCa(
     },
     state,
   );
-  const signed = await post(`${signer}/root/sign-intermediate`, { ...subject, csr: data['csr'], format: 'pem_bundle' });
+  const signing = { ...subject, csr: data['csr'], format: 'pem_bundle' };
+  const signed = await post(`${signer}/root/sign-intermediate`, signing).catch(async (cause: unknown) => {
+    const keyPath = `${mount}/key/${asString(data['key_id'])}`;
+    await deleteUnusedKey(request, keyPath).catch(() => {
+      throw new Error(`The signing failed, and left the unused key ${keyPath}: ${toApiError(cause).message}`, {
+        cause,
+      });
+    });
+    throw cause;
+  });
   const imported = await post(`${mount}/intermediate/set-signed`, {
     certificate: asString(signed.data['certificate']),
   });
   const [issuer = ''] = asStringArray(imported.data['imported_issuers']);
   await post(`${mount}/config/issuers`, { default: issuer });
   if (issuer_name !== undefined) await post(`${mount}/issuer/${issuer}`, { issuer_name });
+}
+
+/** Deletes the key of a request that was not signed. The server refuses to delete a key that an issuer uses. */
+async function deleteUnusedKey(request: Requester, path: string): Promise<void> {
+  const { state } = await request(encodePath(path));
+  await request(encodePath(path), { method: 'DELETE', precondition: state });
 }

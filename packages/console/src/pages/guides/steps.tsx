@@ -1,7 +1,7 @@
 // Building blocks of the guided setups. Each step writes at once, and a guide can continue with an existing mount.
 import type { ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import type { JsonObject } from '../../api/fields.ts';
+import { asString, type JsonObject } from '../../api/fields.ts';
 import { buildEnableBody, enableMount, listMounts, trimSlashes } from '../../api/mounts.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
@@ -74,14 +74,47 @@ interface MountStepProps {
 }
 
 /** Enables a mount, unless one of the same type exists at the path. */
-export function MountStep({ settings, isAuth = false, path, onDone }: MountStepProps): JSX.Element {
+export function MountStep(props: MountStepProps): JSX.Element {
+  const mayEnable = useSession().permissions.canBelow(props.isAuth ? 'sys/auth/' : 'sys/mounts/', 'create', 'update');
+  if (!mayEnable) return <ExistingMountForm {...props} />;
+  return <MountForm {...props} hint="A new path, or an existing mount to continue with" />;
+}
+
+/** Offers only the existing mounts, to a user who may not enable one. */
+function ExistingMountForm(props: MountStepProps): JSX.Element {
+  const { request } = useSession();
+  const type = asString(props.settings['type']);
+  const [query] = useQuery(type, async (signal) =>
+    (await listMounts(request, props.isAuth ? 'auth' : 'secret', signal))
+      .filter((mount) => mount.type === type)
+      .map(({ path }) => path.replace(/^auth\//, '')),
+  );
+  return (
+    <QueryResult query={query} resource="the mounts">
+      {(paths) =>
+        paths[0] === undefined ? (
+          <p role="status">Your policies do not allow enabling a mount, and you have access to no {type} mount.</p>
+        ) : (
+          <MountForm
+            {...props}
+            path={paths.includes(props.path) ? props.path : paths[0]}
+            hint={`Your policies do not allow enabling a mount. Continue with one of these: ${paths.join(', ')}`}
+          />
+        )
+      }
+    </QueryResult>
+  );
+}
+
+function MountForm(props: MountStepProps & { readonly hint: string }): JSX.Element {
+  const { settings, isAuth = false, path, hint, onDone } = props;
   const { request } = useSession();
   const toPath = (name: string): string => `${isAuth ? 'auth/' : ''}${trimSlashes(name)}`;
   return (
     <GeneratedForm
       draftKey={`guide ${JSON.stringify(settings)}`}
       form={{ summary: '', fields: [], update: 'none' }}
-      nameField={{ label: 'Mount path', value: path, hint: 'A new path, or an existing mount to continue with' }}
+      nameField={{ label: 'Mount path', value: path, hint }}
       submitLabel="Continue"
       declare={({ name }) => declareMount(toPath(name), buildEnableBody(settings))}
       onSubmit={async ({ name }) => {

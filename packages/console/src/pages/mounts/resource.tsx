@@ -132,7 +132,7 @@ function Actions({ resource, title, state, onChange, onDeleted }: ActionsProps):
       path: `${type.mount}/${action.path.replace('{name}', () => name)}`,
     }))
     .filter(({ path, method }) => permissions.can(path, method === 'GET' ? 'read' : 'update'));
-  const [result, setResult] = useState<{ readonly title: string; readonly response: ApiResponse }>();
+  const [result, setResult] = useState<Result>();
   return (
     <span class="buttons">
       {actions.map((action) => (
@@ -150,7 +150,7 @@ function Actions({ resource, title, state, onChange, onDeleted }: ActionsProps):
             setResult(
               action.isRotation
                 ? { title: response.warnings.length === 0 ? 'Rotated' : title, response: { ...response, data: {} } }
-                : { title, response },
+                : { title, response, isRepeatable: action.method === 'GET' && response.leaseId === '' },
             );
           }}
         >
@@ -182,16 +182,20 @@ function Actions({ resource, title, state, onChange, onDeleted }: ActionsProps):
   );
 }
 
-function ResultDialog(props: {
+interface Result {
   readonly title: string;
   readonly response: ApiResponse;
-  readonly onClose: () => void;
-}): JSX.Element {
-  const { title, response, onClose } = props;
+  /** True if the response can be read again, as a role ID can. A read that creates a lease cannot. */
+  readonly isRepeatable?: boolean;
+}
+
+function ResultDialog(props: Result & { readonly onClose: () => void }): JSX.Element {
+  const { title, response, isRepeatable = false, onClose } = props;
   const { barcode, ...fields } = response.data;
-  if (Object.keys(fields).length === 0)
+  if (isRepeatable || Object.keys(fields).length === 0)
     return (
       <Dialog title={title} onClose={onClose}>
+        {isRepeatable ? <ResponseFields data={fields} /> : null}
         <button type="button" onClick={onClose}>
           Done
         </button>
