@@ -323,3 +323,47 @@ browserTest('"New secret" says that a name is taken or not allowed', async (user
   await findButton(page, 'Continue').click();
   await page.getByText('This secret already exists').waitFor();
 });
+
+browserTest('discards unfinished input after the access to its secret has ended', async ({ page, node }) => {
+  await node.client.write('sys/teams/gone', {});
+  await node.data('POST', 'secret/data/gone/production/web', { data: { KEY: 'a' } });
+  await logOut(page);
+  await open(page, '#/secrets/secret/gone/production/web');
+  await logIn(page, (await grantPolicy(node.client, 'gone', rule('secret/data/gone/*', 'read update'))).token);
+  await page.getByRole('main').getByText('Edit', { exact: true }).click();
+  await page.getByLabel('Value of KEY').fill('b');
+  await node.data('POST', 'sys/policies/acl/gone', { policy: rule('secret/data/other', 'read') });
+  await open(page, '#/tools');
+  await findButton(page, 'Return to unfinished input').click();
+  await findButton(page, 'Discard unfinished input').click();
+  const dialog = page.getByRole('dialog', { name: 'Discard your input at secrets/secret/gone/production/web?' });
+  await findButton(dialog, 'Discard unfinished input').click();
+  await open(page, '#/tools');
+  await page.getByRole('heading', { level: 1, name: 'Tools' }).waitFor();
+  expect(await findButton(page, /unfinished input/).count()).toBe(0);
+});
+
+browserTest('"Add" asks before it replaces a field that someone has just added', async ({ page, node }) => {
+  const path = 'secret/data/both/dev/web';
+  await node.client.write('sys/teams/both', {});
+  await node.data('POST', 'sys/services/both-dev-web', { env: { KEY: 'secret/both/dev/web#key' } });
+  await open(page, '#/services/both-dev-web');
+  await findButton(page, 'Add the secret: secret/both/dev/web').click();
+  await page.getByLabel('Value of key').fill('mine');
+  await node.data('POST', path, { data: { key: 'theirs', other: 'kept' } });
+  await findButton(page, 'Save').click();
+  await page.getByText('Saving again replaces their change to key.').waitFor();
+  await findButton(page, 'Save').click();
+  expect(await readFields(node, path)).toEqual({ key: 'theirs', other: 'kept' });
+  await page.getByLabel('Replace their change').check();
+  await findButton(page, 'Save').click();
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  expect(await readFields(node, path)).toEqual({ key: 'mine', other: 'kept' });
+});
+
+browserTest('"New service" lists only the names that are allowed', async (users) => {
+  const rules = ['shop-dev', 'shop-dev/*', 'shop-dev-*'].map((name) => rule(`sys/services/${name}`, 'create read'));
+  await switchUser(users, 'declarer', rules.join('\n'));
+  await open(users.page, '#/services?new=yes');
+  expect(await users.page.getByText(/^Allowed:/).innerText()).toBe('Allowed: shop-dev, shop-dev-*');
+});

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useLayoutEffect, useMemo, useRef, useState, useContext } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { type JsonObject, asObject, asString } from './api/fields.ts';
 import { unrestricted } from './api/permissions.ts';
 import { SessionContext, useSession } from './api/session.ts';
@@ -20,7 +20,7 @@ import { SessionPanel } from './components/session-panel.tsx';
 import { navigate, buildLink, type HashRoute, selectNamespace, useHashRoute, useReloadCount } from './router.ts';
 import { useWarnings, WarningContext } from './api/use-warnings.ts';
 import { ServerWarnings } from './components/server-warnings.tsx';
-import { DraftContext } from './forms/use-draft.ts';
+import { UnfinishedInput } from './components/unfinished-input.tsx';
 
 const pollIntervalMs = 3_000;
 const unknownAccess: Access = { ...unrestricted, mounts: [], teams: [], isTeamOnly: false, usesAccessRequests: true };
@@ -108,7 +108,7 @@ function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.El
         </button>
         <SearchBox query={isSearching ? (route.query.get('q') ?? '') : ''} />
         <Navigation active={active} isListed={isListed} />
-        <UnsavedInputButton />
+        <UnfinishedInput />
         <SessionPanel onTokenRenewed={onTokenRenewed} />
       </header>
       <main id="page" ref={heading} tabIndex={-1}>
@@ -146,19 +146,6 @@ function Navigation(props: { readonly active: Section; readonly isListed: (item:
         </div>
       ))}
     </nav>
-  );
-}
-
-/** Leads to the oldest unsaved input on another page. */
-function UnsavedInputButton(): JSX.Element | null {
-  const { drafts } = useContext(DraftContext);
-  const { namespace } = useSession();
-  const draft = [...drafts.values()].find((one) => one.namespace !== namespace || one.link !== location.hash);
-  if (draft === undefined) return null;
-  return (
-    <button type="button" class="quiet" onClick={() => selectNamespace(draft.namespace, draft.link)}>
-      Return to unfinished input
-    </button>
   );
 }
 

@@ -60,7 +60,7 @@ export interface MissingFields {
 
 type AddSecretDialogProps = MissingFields & { readonly onDone: () => void; readonly onClose: () => void };
 
-/** Asks for the values of missing fields, and adds them to the secret. It never replaces a field. */
+/** Asks for the values of missing fields, and adds them to the secret. It replaces a field only after a conflict. */
 export function AddSecretDialog(props: AddSecretDialogProps): JSX.Element {
   const { mount, path, onClose } = props;
   const session = useSession();
@@ -82,11 +82,12 @@ function AddFieldsForm(props: AddSecretDialogProps & { readonly secret: SecretVa
     seen: toSeen(props.secret),
     read: async () => toSeen(await findSecret(session, mount, path)),
     toInput: () => secretToRows(Object.fromEntries(missing.map((name) => [name, '']))),
-    merge: (base, input, latest) => ({
-      input,
-      theirs: listChangedFields(base.fields, latest.fields),
-      conflicts: base.isLive && !latest.isLive ? ['this secret'] : [],
-    }),
+    merge: (base, input, latest) => {
+      const theirs = listChangedFields(base.fields, latest.fields);
+      if (base.isLive && !latest.isLive) return { input, theirs, conflicts: ['this secret'] };
+      const entered = rowsToSecret(input);
+      return { input, theirs, conflicts: theirs.filter((name) => Object.hasOwn(entered, name)) };
+    },
   });
   // In the name of the first field, a pasted value would be visible.
   useLayoutEffect(() => {
@@ -101,7 +102,11 @@ function AddFieldsForm(props: AddSecretDialogProps & { readonly secret: SecretVa
     if (empty !== undefined && props.allowsEmpty !== true)
       throw new Error(`Enter a value for "${empty}", or remove the field.`);
     const before = toEditableSecret(stored);
-    const existing = names.find((name) => Object.hasOwn(before, name) && before[name] !== null);
+    // The form cannot be submitted until the user has agreed to replace these.
+    const replaced = edit.conflict?.conflicts ?? [];
+    const existing = names.find(
+      (name) => Object.hasOwn(before, name) && before[name] !== null && !replaced.includes(name),
+    );
     if (existing !== undefined)
       throw new Error(`The secret already has the field "${existing}". To change it, edit the secret.`);
     await writeSecret(session, mount, path, {

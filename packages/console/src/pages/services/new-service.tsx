@@ -70,7 +70,8 @@ function ServiceForm(props: { readonly owner: string; readonly onCreated: (creat
       onInput={(text) => set(input.name, text)}
     />
   );
-  const patterns = permissions.listGranted('sys/services/', 'create');
+  // A folder is a rule for the paths below a service, and grants no name.
+  const patterns = permissions.listGranted('sys/services/', 'create').filter((name) => !name.endsWith('/'));
   const nameHint =
     patterns.length === 0 || patterns.includes('*') ? 'Such as shop-orders' : `Allowed: ${patterns.join(', ')}`;
   const { sources, problem } = buildSources(rows);

@@ -1,0 +1,46 @@
+import type { JSX } from 'preact';
+import { useContext, useState } from 'preact/hooks';
+import { useSession } from '../api/session.ts';
+import { DraftContext } from '../forms/use-draft.ts';
+import { parseHashRoute, reloadPage, selectNamespace } from '../router.ts';
+import { ConfirmButton } from './confirm-button.tsx';
+
+/**
+ * Leads to the oldest unsaved input on another page, or discards it. The input can still be discarded after the return,
+ * because its page may no longer show the form, as when temporary access has ended.
+ */
+export function UnfinishedInput(): JSX.Element | null {
+  const { drafts, notify } = useContext(DraftContext);
+  const { namespace } = useSession();
+  const [returnedId, setReturnedId] = useState<string>();
+  if (returnedId !== undefined && !drafts.has(returnedId)) setReturnedId(undefined);
+  const elsewhere = [...drafts].find(([, one]) => one.namespace !== namespace || one.link !== location.hash);
+  const entry = elsewhere ?? [...drafts].find(([id]) => id === returnedId);
+  if (entry === undefined) return null;
+  const [id, draft] = entry;
+  const { section, parts } = parseHashRoute(draft.link);
+  const page = [section || 'home', ...parts].join('/');
+  const openPage = (): void => {
+    setReturnedId(id);
+    selectNamespace(draft.namespace, draft.link);
+  };
+  const discard = async (): Promise<void> => {
+    drafts.delete(id);
+    notify();
+    // A form that is shown has its own copy of the input.
+    if (elsewhere === undefined) reloadPage();
+  };
+  return (
+    <>
+      {elsewhere === undefined ? null : (
+        <button type="button" class="quiet" onClick={openPage}>
+          Return to unfinished input
+        </button>
+      )}
+      <ConfirmButton label="Discard unfinished input" question={`Discard your input at ${page}?`} onConfirm={discard}>
+        What you entered on that page{draft.namespace === '' ? '' : ` of the namespace ${draft.namespace}`} is not
+        saved, and cannot be restored.
+      </ConfirmButton>
+    </>
+  );
+}
