@@ -36,6 +36,25 @@ const getLeases = (page: Page): Locator => page.getByRole('region', { name: 'Lea
 const searchLeases = async (node: TestNode, text: string): Promise<unknown> =>
   (await node.data('GET', `sys/leases/search?search=${text}`))['leases'];
 
+browserTest('marks the roles that only a policy names', async ({ page, node }) => {
+  await open(page, '#/credentials');
+  expect(await page.getByRole('listitem').filter({ hasText: 'shop-dev' }).innerText()).not.toContain('may not exist');
+  const policy =
+    'path "+/creds/absent" { capabilities = ["read"] }\npath "pki/issue/absent" { capabilities = ["update"] }';
+  await node.data('POST', 'sys/policies/acl/absent', { policy });
+  await node.data('POST', 'auth/userpass/users/eve', { password, token_policies: ['absent'] });
+  await logOut(page);
+  await logInWithPassword(page, 'eve', password);
+  await page.getByRole('navigation', { name: 'Sections' }).waitFor();
+  await open(page, '#/');
+  await page.getByRole('region', { name: 'My database roles' }).getByText('may not exist').waitFor();
+  await open(page, '#/credentials');
+  await page.getByRole('listitem').filter({ hasText: 'database/absent' }).getByText('may not exist').waitFor();
+  await open(page, '#/certificates/pki');
+  await findButton(page, 'Issue').click();
+  await page.getByRole('dialog').getByText('may not exist').waitFor();
+});
+
 describe('a lease', () => {
   browserTest('is found among many, and is revoked after a question that names its holder', async ({ page, node }) => {
     await open(page, '#/credentials');

@@ -10,6 +10,8 @@ export interface Role {
   readonly name: string;
   /** The folder whose paths issue credentials, such as `creds`. */
   readonly action: string;
+  /** False if only a policy names the role, so that it may not exist. */
+  readonly isConfirmed: boolean;
 }
 
 export async function listDatabaseRoles(session: Session, signal: AbortSignal): Promise<readonly Role[]> {
@@ -24,7 +26,7 @@ export function listCertificateRoles(session: Session, mount: string, signal: Ab
   return listRoles(session, { mount, collection: 'roles', action: 'issue', capability: 'update' }, signal);
 }
 
-interface RoleQuery extends Omit<Role, 'name'> {
+interface RoleQuery extends Omit<Role, 'name' | 'isConfirmed'> {
   readonly collection: string;
   readonly capability: Capability;
 }
@@ -36,12 +38,12 @@ async function listRoles(
 ): Promise<readonly Role[]> {
   const { can, listGranted } = session.permissions;
   const granted = listGranted(`${mount}/${action}/`, capability).filter((name) => !name.endsWith('/'));
-  const names =
+  const listed =
     granted.length > 0 && can(`${mount}/${collection}/`, 'list')
       ? await listKeys(session, encodePath(`${mount}/${collection}`), signal).then(
-          (listed) => listed.filter((name) => can(`${mount}/${action}/${name}`, capability)),
-          (error: unknown) => (hasStatus(error, 403) ? granted : Promise.reject(error)),
+          (names) => names.filter((name) => can(`${mount}/${action}/${name}`, capability)),
+          (error: unknown) => (hasStatus(error, 403) ? undefined : Promise.reject(error)),
         )
-      : granted;
-  return names.map((name) => ({ mount, name, action }));
+      : undefined;
+  return (listed ?? granted).map((name) => ({ mount, name, action, isConfirmed: listed !== undefined }));
 }

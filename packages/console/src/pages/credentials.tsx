@@ -56,7 +56,7 @@ interface Issued {
 }
 
 function RoleRow({
-  role: { mount, name, action },
+  role: { mount, name, action, isConfirmed },
   onIssued,
 }: {
   readonly role: Role;
@@ -79,6 +79,7 @@ function RoleRow({
       </span>
       <span class="about">
         {action === 'static-creds' ? 'static account with a rotated password' : 'temporary dynamic account'}
+        {isConfirmed ? '' : '; named by your policies, and may not exist'}
       </span>
       {isNamePattern(name) ? (
         <input

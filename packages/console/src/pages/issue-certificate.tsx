@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type JsonObject, asNumber, asStringArray, asString } from '../api/fields.ts';
 import { isNamePattern } from '../api/permissions.ts';
-import { listCertificateRoles } from '../api/roles.ts';
+import { listCertificateRoles, type Role } from '../api/roles.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { ActionForm, SelectField, Dialog, TextField } from '../components/forms.tsx';
@@ -47,9 +47,7 @@ export function IssueCertificateDialog({
   readonly onClose: () => void;
 }): JSX.Element {
   const session = useSession();
-  const [roles] = useQuery(`roles ${mount}`, async (signal) =>
-    (await listCertificateRoles(session, mount, signal)).map(({ name }) => name),
-  );
+  const [roles] = useQuery(`roles ${mount}`, (signal) => listCertificateRoles(session, mount, signal));
   const [issued, setIssued] = useState<JsonObject>();
   if (issued !== undefined) return <IssuedCertificateDialog issued={issued} onClose={onClose} />;
   return (
@@ -72,13 +70,14 @@ export function IssueCertificateDialog({
 
 interface IssueFormProps {
   readonly mount: string;
-  readonly roles: readonly string[];
+  readonly roles: readonly Role[];
   readonly onIssued: (issued: JsonObject) => void;
   readonly onCancel: () => void;
 }
 
 function IssueForm({ mount, roles, onIssued, onCancel }: IssueFormProps): JSX.Element {
   const { request } = useSession();
+  const names = roles.map(({ name }) => name);
   const draft = useDraft<Draft>(getDraftKey(mount));
   const set = (name: string, text: string): void => draft.set({ ...draft.get(), [name]: text });
   const bind = (name: string) => ({
@@ -102,16 +101,19 @@ function IssueForm({ mount, roles, onIssued, onCancel }: IssueFormProps): JSX.El
   };
   return (
     <ActionForm submitLabel="Issue" onCancel={cancel} onSubmit={issue}>
-      {roles.some(isNamePattern) ? (
-        <TextField {...bind('role')} label="Role" hint={`Allowed: ${roles.join(', ')}`} isMono required />
+      {names.some(isNamePattern) ? (
+        <TextField {...bind('role')} label="Role" hint={`Allowed: ${names.join(', ')}`} isMono required />
       ) : (
         <SelectField
           name="role"
           label="Role"
           value={draft.value?.['role'] ?? ''}
-          choices={roles.map((role) => ({ value: role, label: role }))}
+          choices={names.map((role) => ({ value: role, label: role }))}
           onChange={(role) => set('role', role)}
         />
+      )}
+      {roles.every(({ isConfirmed }) => isConfirmed) ? null : (
+        <p class="muted">These roles are named by your policies, and may not exist.</p>
       )}
       <TextField {...bind('common_name')} label="Name" isMono required autoFocus />
       <TextField {...bind('alt_names')} label="Alternative names" hint="Separated by commas" isMono />

@@ -69,15 +69,21 @@ function ItemSections({ explainsEmpty }: { readonly explainsEmpty: boolean }): J
 }
 
 function ItemSection({ kind, items }: { readonly kind: ItemList; readonly items: readonly Item[] }): JSX.Element {
+  const visible = items.slice(0, visibleItemsMax);
   return (
     <section aria-label={kind.title}>
       <header class="title">
         <h2>{kind.title}</h2>
         {items.length > visibleItemsMax ? <a href={kind.href}>Show all</a> : null}
       </header>
-      <p class="muted">This list is a sample. {kind.hint}</p>
+      <p class="muted">
+        This list is a sample. {kind.hint}
+        {visible.every(({ isConfirmed }) => isConfirmed)
+          ? ''
+          : ' Some paths are named only by your policies, and may not exist.'}
+      </p>
       <ul class="rows items">
-        {items.slice(0, visibleItemsMax).map(({ path, href, command }) => (
+        {visible.map(({ path, href, command }) => (
           <li key={path}>
             <a class="mono" href={href}>
               {path}

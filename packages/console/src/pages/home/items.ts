@@ -12,6 +12,8 @@ export interface Item {
   readonly path: string;
   readonly href: string;
   readonly command: string;
+  /** False if only a policy names the path, so that it may not exist. */
+  readonly isConfirmed: boolean;
 }
 
 export interface ItemList {
@@ -40,9 +42,10 @@ export const itemLists: readonly ItemList[] = [
     href: buildLink('credentials'),
     hint: 'Each line starts COMMAND with an account in DB_USERNAME and DB_PASSWORD.',
     list: async (session, signal) =>
-      (await listDatabaseRoles(session, signal)).map(({ mount, action, name }) => {
+      (await listDatabaseRoles(session, signal)).map(({ mount, action, name, isConfirmed }) => {
         const path = `${mount}/${action}/${name}`;
-        return { path, href: buildLink('credentials'), command: buildRunCommand(session.namespace, `DB=${path}`) };
+        const command = buildRunCommand(session.namespace, `DB=${path}`);
+        return { path, href: buildLink('credentials'), command, isConfirmed };
       }),
   },
   {
@@ -70,12 +73,13 @@ async function listSecrets(session: Session, signal: AbortSignal): Promise<reado
   // The loop also visits the folders that it appends.
   for (const [at, { mount, name: folder }] of folders.entries()) {
     if (at >= foldersMax || secrets.length > visibleItemsMax) break;
+    const options = { signal, limit: namesPerFolderMax };
+    const { names, patterns, isListed } = await listSecretFolder(session, mount, folder, options);
     const toItem = (name: string, page = name): Item => {
       const path = `${mount.path}/${folder}${name}`;
       const href = buildLink('secrets', [mount.path, ...`${folder}${page}`.split('/')]);
-      return { path, href, command: buildRunCommand(session.namespace, path) };
+      return { path, href, command: buildRunCommand(session.namespace, path), isConfirmed: isListed };
     };
-    const { names, patterns } = await listSecretFolder(session, mount, folder, { signal, limit: namesPerFolderMax });
     const readable = names.filter((name) => isReadable({ mount, name: folder + name }));
     folders.push(...readable.filter((name) => name.endsWith('/')).map((name) => ({ mount, name: folder + name })));
     secrets.push(...readable.filter((name) => !name.endsWith('/')).map((name) => toItem(name)));
@@ -88,9 +92,9 @@ async function listSecrets(session: Session, signal: AbortSignal): Promise<reado
 async function listIssuePaths(session: Session, signal: AbortSignal): Promise<readonly Item[]> {
   const mounts = (await listMountsByType(session, 'pki', signal)).slice(0, pkiMountsMax);
   const roles = await Promise.all(mounts.map((mount) => listCertificateRoles(session, mount, signal)));
-  return roles.flat().map(({ mount, action, name }) => {
+  return roles.flat().map(({ mount, action, name, isConfirmed }) => {
     const path = `${mount}/${action}/${name}`;
     const command = formatCommand('write', session.namespace, words`${withPlaceholder(path)} common_name=HOST`);
-    return { path, href: buildLink('certificates', [mount]), command };
+    return { path, href: buildLink('certificates', [mount]), command, isConfirmed };
   });
 }
