@@ -204,7 +204,6 @@ browserTest("keeps the signer with the rest of the CA guide's input", async ({ p
   await open(page, '#/access');
   await page.getByText('Token capabilities').waitFor();
   await findButton(page, 'Return to unfinished input').click();
-  await findButton(page, 'Continue').click();
   expect(await page.getByLabel('Signed by').inputValue()).toBe('signer');
   await findButton(page, 'Continue').click();
   await page.getByLabel('Allowed domains', { exact: true }).waitFor();

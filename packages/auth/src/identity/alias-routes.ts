@@ -95,6 +95,19 @@ function writeAlias(call: Call, input: AliasInput, isOfGroup: boolean): Decision
   };
 }
 
+/** Implements `replacesObject`. Throws if a new alias would delete that of its group, which another name does not avoid. */
+function replacesAlias(call: Call, input: AliasInput, isOfGroup: boolean): boolean {
+  const { id, name, mount_accessor: mountAccessor } = input;
+  if (id !== '' || findAliasByName(call.state, { mountAccessor, name, isGroupAlias: isOfGroup }) !== undefined)
+    return true;
+  const ownerId = input.canonical_id || input.entity_id;
+  const group = isOfGroup && ownerId !== '' ? readGroup(call.state, ownerId) : undefined;
+  if (group === undefined || group.aliasId === '') return false;
+  const message =
+    'the group already has an alias, and can have only one; nothing was changed, edit or delete that alias';
+  throw new LockstepError('precondition-unmet', message, { subcode: 'exists' });
+}
+
 /**
  * Returns the facts to apply before an alias is changed or deleted. These facts remove the group memberships that were
  * granted through the alias. If the change gives a group a different alias, they also delete the group's previous
@@ -202,8 +215,7 @@ function buildAliasRoutes(basePath: string, isOfGroup: boolean, form: FormHints)
         summary: 'Create or update an alias',
         fields,
         form: path === basePath ? undefined : form,
-        replacesObject: (call, { id, name, mount_accessor: mountAccessor }) =>
-          id !== '' || findAliasByName(call.state, { mountAccessor, name, isGroupAlias: isOfGroup }) !== undefined,
+        replacesObject: (call, input) => replacesAlias(call, input, isOfGroup),
         handle: (call, input) => writeAlias(call, input, isOfGroup),
       }),
     ),

@@ -7,10 +7,11 @@ import type {
   ContainmentStatus,
   ContainRequest,
   ContainResponse,
+  ExposedItem,
   ReleaseRequest,
   StatusRequest,
 } from '@lockstep/reports/containment-reports';
-import { describeMissingRotation, describeRotation, isRotatable } from '@lockstep/reports/exposed-rotation';
+import { describeMissingRotation, describeRotation } from '@lockstep/reports/exposed-rotation';
 import { ApiError, encodePath, type Requester } from './request.ts';
 
 interface Routes {
@@ -76,11 +77,10 @@ export async function readWholeStatus(request: Requester, principal: string): Pr
   return status;
 }
 
-/** Rotates the static accounts and certificate keys that a containment lists. Returns the outcome of each. */
-export async function rotateAccounts(request: Requester, principal: string): Promise<readonly string[]> {
-  const { replace } = await readWholeStatus(request, principal);
+/** Rotates the static accounts and certificate keys of a containment. Returns the outcome of each. */
+export async function rotateAccounts(request: Requester, items: readonly ExposedItem[]): Promise<readonly string[]> {
   const outcomes: string[] = [];
-  for (const item of replace.items.filter(isRotatable)) {
+  for (const item of items) {
     const { kind, namespace, path, rotation } = item;
     try {
       if (rotation === null) throw new ApiError(404, describeMissingRotation(kind));

@@ -40,6 +40,7 @@ interface Action {
   readonly run: (act: () => Promise<unknown>) => Promise<void>;
   readonly isBusy: boolean;
   readonly errorMessage: string;
+  readonly clearError: () => void;
 }
 
 /** Runs one action at a time, and keeps its error. */
@@ -63,5 +64,5 @@ export function useAction(): Action {
     isRunning.current = false;
     setBusy(false);
   };
-  return { run, isBusy, errorMessage };
+  return { run, isBusy, errorMessage, clearError: () => setErrorMessage('') };
 }

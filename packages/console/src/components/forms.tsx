@@ -1,4 +1,4 @@
-import type { ComponentChildren, JSX } from 'preact';
+import { type ComponentChildren, type Context, createContext, type JSX } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
 import { ErrorMessage } from './notices.tsx';
 import { useAction } from './action.tsx';
@@ -160,6 +160,9 @@ interface ActionFormProps {
   readonly children?: ComponentChildren;
 }
 
+/** Removes the error of the enclosing form, for a control that makes it obsolete. */
+export const ClearErrorContext: Context<() => void> = createContext<() => void>(() => undefined);
+
 export function ActionForm({
   submitLabel,
   onSubmit,
@@ -169,7 +172,7 @@ export function ActionForm({
   isReady = true,
   children,
 }: ActionFormProps): JSX.Element {
-  const { run, isBusy, errorMessage } = useAction();
+  const { run, isBusy, errorMessage, clearError } = useAction();
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     if (!isAllowed || !(event.target instanceof HTMLFormElement)) return;
@@ -182,7 +185,7 @@ export function ActionForm({
   };
   return (
     <form onSubmit={submit} autocomplete="off">
-      {children}
+      <ClearErrorContext.Provider value={clearError}>{children}</ClearErrorContext.Provider>
       <ErrorMessage text={errorMessage} />
       <div class="buttons">
         {isAllowed ? (

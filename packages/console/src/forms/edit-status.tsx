@@ -1,5 +1,6 @@
 import type { ComponentChildren, JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useContext, useState } from 'preact/hooks';
+import { ClearErrorContext } from '../components/forms.tsx';
 import type { Edit } from './use-edit.ts';
 
 interface EditStatusProps<Stored, Input> {
@@ -16,6 +17,11 @@ export function EditStatus<Stored, Input>({ edit, renderChanges }: EditStatusPro
   const { conflict, base, isDirty } = edit;
   const [isRestored, setRestored] = useState(isDirty);
   if (isRestored && !isDirty) setRestored(false);
+  const clearError = useContext(ClearErrorContext);
+  const discard = (): void => {
+    edit.discard();
+    clearError();
+  };
   return (
     <>
       {isRestored ? <p class="waiting">This form has the input that you left unsaved.</p> : null}
@@ -31,7 +37,7 @@ export function EditStatus<Stored, Input>({ edit, renderChanges }: EditStatusPro
         </section>
       )}
       {isRestored || conflict !== undefined ? (
-        <button type="button" class="quiet" onClick={edit.discard}>
+        <button type="button" class="quiet" onClick={discard}>
           Discard my input
         </button>
       ) : null}

@@ -1,12 +1,24 @@
 import { listChangedFields, mergeEdit } from '@lockstep/service/field-changes';
 import { asObject, asStringArray, type JsonObject } from '../api/fields.ts';
-import { collectChanges, type Draft, getInitialInput, type Input, pickReadableValues, toInput } from './draft.ts';
+import {
+  collectChanges,
+  type Draft,
+  getInitialInput,
+  type Input,
+  isEmptyValue,
+  pickReadableValues,
+  toInput,
+} from './draft.ts';
 import { type Field, formatLabel, type FormSchema } from './schema.ts';
 import type { Merged } from './use-edit.ts';
 
 /** Applies the input of a generated form to newer stored values. Maps and lists are merged entry by entry. */
 export function mergeDraft(form: FormSchema, base: JsonObject, draft: Draft, latest: JsonObject): Merged<Draft> {
-  const theirs = listChangedFields(pickReadableValues(form, base), pickReadableValues(form, latest));
+  // The read of a new configuration also has the fields that its author did not set.
+  const unset = isEmptyValue(base) ? form.fields.filter((field) => isDefault(field, latest[field.name])) : [];
+  const theirs = listChangedFields(pickReadableValues(form, base), pickReadableValues(form, latest)).filter(
+    (changed) => !unset.some(({ name }) => name === changed),
+  );
   const changes = collectChanges(form, base, draft);
   const input: { [name: string]: Input } = {};
   const conflicts: string[] = [];
@@ -23,6 +35,11 @@ export function mergeDraft(form: FormSchema, base: JsonObject, draft: Draft, lat
     if (merged.isConflict) conflicts.push(formatLabel(name));
   }
   return { input, theirs: theirs.map(formatLabel), conflicts };
+}
+
+function isDefault(field: Field, value: unknown): boolean {
+  if (field.initial === undefined) return isEmptyValue(value);
+  return JSON.stringify(toInput(field, value)) === JSON.stringify(toInput(field, field.initial));
 }
 
 function mergeValue(

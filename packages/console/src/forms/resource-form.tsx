@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { canReadReport, deniesKnownAccess } from '../api/access-reports.ts';
-import type { JsonObject } from '../api/fields.ts';
+import { findOwnerKind, readOwner } from '../api/aliases.ts';
+import { asObject, asString, type JsonObject } from '../api/fields.ts';
 import type { ApiResponse } from '../api/request.ts';
 import { useSession } from '../api/session.ts';
 import { type ClusterFileEntry, declareResource } from './cluster-file.ts';
@@ -8,7 +9,7 @@ import type { Draft } from './draft.ts';
 import { type FormValues, GeneratedForm, type SubmittedValues } from './generated-form.tsx';
 import { createResource, editResource, getResourcePath, type ResourceRef, readSeenResource } from './resources.ts';
 import { formatLabel } from './schema.ts';
-import type { Seen } from '../api/precondition.ts';
+import { joinStates, type Precondition, type Seen, type SeenState, unknownState } from '../api/precondition.ts';
 import { useImpactConfirmation } from '../reports/use-impact-confirmation.tsx';
 
 export interface SavedResource extends FormValues {
@@ -52,7 +53,27 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
     if (listChanged(true) !== '')
       await confirmImpact({ question, children: `${listChanged(true)} cannot be turned off again for ${path}.` });
   };
-  const confirmEdit = async (stored: JsonObject, changes: JsonObject): Promise<void> => {
+  /** A group has one alias, so moving another one to it deletes the first. Returns the state of that group. */
+  const confirmAliasMove = async (stored: JsonObject, changes: JsonObject): Promise<SeenState> => {
+    const groupId = asString(changes['canonical_id']) || asString(changes['entity_id']);
+    if (findOwnerKind(path) !== 'group' || groupId === '' || groupId === stored['canonical_id']) return unknownState;
+    const ask = (children: string): Promise<void> =>
+      confirmImpact({ question: `Move ${asString(stored['name'])} to another group?`, children });
+    const group = await readOwner(request, 'group', groupId);
+    if (group === undefined) {
+      await ask(`You may not read the group ${groupId}. If it has an alias, saving deletes that alias.`);
+      return unknownState;
+    }
+    const alias = asString(asObject(group.value['alias'])['name']);
+    if (alias !== '')
+      await ask(
+        `Saving deletes the alias ${alias} of the group ${asString(group.value['name'])}, and removes the group's members.`,
+      );
+    return group.state;
+  };
+  /** Asks the questions that an edit needs. Returns its precondition, with the state that they have shown. */
+  const confirmEdit = async (stored: JsonObject, { changes, precondition }: SubmittedValues): Promise<Precondition> => {
+    const shown = await confirmAliasMove(stored, changes);
     await confirmOneWayFlags(stored, changes);
     // The check needs no secret value.
     const isSensitive = (key: string): boolean =>
@@ -63,6 +84,7 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
     const change = { operation: 'write', path: `${path}${type.editSuffix}`, fields } as const;
     if (canReadReport(permissions, 'impact') && (await deniesKnownAccess(request, change)))
       await confirmImpact({ question, change });
+    return precondition === 'create' || 'exempt' in precondition ? precondition : joinStates(precondition, shown);
   };
   const read = async (): Promise<Seen<JsonObject>> => {
     const latest = await readSeenResource(request, resource);
@@ -86,9 +108,9 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
         onCancel={props.onCancel}
         onSubmit={async (values) => {
           const name = getName(values);
-          const { changes, stored, precondition } = values;
+          const { changes, stored } = values;
           props.validate?.(changes);
-          if (stored !== undefined) await confirmEdit(stored, changes);
+          const precondition = stored === undefined ? values.precondition : await confirmEdit(stored, values);
           const response = await (stored === undefined
             ? createResource(request, { type, name }, changes)
             : editResource(request, { type, name }, { value: stored, precondition }, changes));

@@ -11,6 +11,8 @@ interface StoredDraft {
   readonly namespace: string;
   /** The page on which it was entered. */
   readonly link: string;
+  /** See {@link PageStateContext}. */
+  readonly pageState: unknown;
 }
 
 export interface DraftStore {
@@ -27,6 +29,20 @@ export const DraftContext: Context<DraftStore> = createContext<DraftStore>({
   dropAll: () => undefined,
 });
 
+/** The state that a page needs to show a form again, such as a guide's step. It is kept with that form's draft. */
+export const PageStateContext: Context<unknown> = createContext<unknown>(undefined);
+
+/** Like `useState`, but starts with the state that this page provided to its latest draft, if it has one. */
+export function usePageState<T>(initial: T): readonly [T, (value: T) => void] {
+  const { drafts } = useContext(DraftContext);
+  const { namespace } = useSession();
+  return useState(() => {
+    const draft = [...drafts.values()].findLast((one) => one.namespace === namespace && one.link === location.hash);
+    // Only the page with this link provides the state.
+    return (draft?.pageState as T | undefined) ?? initial;
+  });
+}
+
 interface DraftControls<T> {
   /** Undefined while there is no unsaved input. */
   readonly value: T | undefined;
@@ -40,13 +56,14 @@ interface DraftControls<T> {
 export function useDraft<T>(key: string): DraftControls<T> {
   const { drafts, notify } = useContext(DraftContext);
   const { namespace } = useSession();
+  const pageState = useContext(PageStateContext);
   const [, setRevision] = useState(0);
   const id = JSON.stringify([namespace, key]);
   // Only the form with this key writes the entry.
   const get = (): T | undefined => drafts.get(id)?.value as T | undefined;
   const set = (value: T | undefined): void => {
     if (value === undefined) drafts.delete(id);
-    else drafts.set(id, { value, namespace, link: drafts.get(id)?.link ?? location.hash });
+    else drafts.set(id, { link: location.hash, pageState, ...drafts.get(id), value, namespace });
     setRevision((revision) => revision + 1);
     notify();
   };

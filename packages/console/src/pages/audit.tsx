@@ -4,9 +4,10 @@ import { type JsonObject, asObject, asObjectArray, asString, asStringArray } fro
 import { type Session, useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { ActionForm, SelectField, TextField } from '../components/forms.tsx';
-import { LoadingIndicator, ApiErrorNotice, NoItems } from '../components/notices.tsx';
+import { NoItems } from '../components/notices.tsx';
+import { QueryResult } from '../components/query-result.tsx';
 import { formatLocalTime } from '../components/time.tsx';
-import { navigate, buildLink, type HashRoute } from '../router.ts';
+import { navigate, buildLink, type HashRoute, reloadPage } from '../router.ts';
 import { SearchedPaths } from '../components/searched-paths.tsx';
 import { getEntityPath, PrincipalLink } from '../reports/links.tsx';
 import { ActionButton } from '../components/action.tsx';
@@ -58,9 +59,14 @@ async function fetchPage(session: Session, query: URLSearchParams, after: string
 
 /** Page for searching the audit logs of all nodes. */
 export function AuditPage({ query }: HashRoute): JSX.Element {
+  return <Search key={query.toString()} query={query} />;
+}
+
+function Search({ query }: { readonly query: URLSearchParams }): JSX.Element {
   const session = useSession();
-  const key = `audit ${query}`;
-  const [first] = useQuery(key, (signal) => fetchPage(session, query, '', signal));
+  const [first] = useQuery('audit', (signal) => fetchPage(session, query, '', signal));
+  // The result is shown only with the filters that produced it. Each search renders this component anew.
+  const [isEdited, setEdited] = useState(false);
   return (
     <>
       <h1>Audit</h1>
@@ -69,22 +75,26 @@ export function AuditPage({ query }: HashRoute): JSX.Element {
         {session.namespace === '' ? 'served by the nodes of this cluster' : 'in this namespace and those below'}, newest
         first.
       </p>
-      <div class="filters" key={key}>
+      <div class="filters" onInput={() => setEdited(true)}>
         <ActionForm
           submitLabel="Search"
           onSubmit={async (field) => {
             const filled = filterNames
               .map((name) => [name, field(name).trim()] as const)
               .filter(([, value]) => value !== '');
-            navigate(buildLink('audit', [], Object.fromEntries(filled)));
+            const filters = Object.fromEntries(filled);
+            if (new URLSearchParams(filters).toString() === query.toString()) reloadPage();
+            else navigate(buildLink('audit', [], filters));
           }}
         >
           <Filters query={query} />
         </ActionForm>
       </div>
-      {first.kind === 'failed' ? <ApiErrorNotice error={first.error} resource="the audit log" /> : null}
-      {first.kind === 'loading' ? <LoadingIndicator resource="the audit log" /> : null}
-      {first.kind === 'loaded' ? <Requests key={key} first={first.value} query={query} /> : null}
+      {isEdited ? null : (
+        <QueryResult query={first} resource="the audit log">
+          {(page) => <Requests first={page} query={query} />}
+        </QueryResult>
+      )}
     </>
   );
 }

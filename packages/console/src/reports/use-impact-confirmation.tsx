@@ -26,6 +26,12 @@ export function useImpactConfirmation(): readonly [(question: Question) => Promi
   const { settle, ...asked } = pending;
   return [
     confirm,
-    <ConfirmDialog label="Save" {...asked} onConfirm={async () => settle(true)} onClose={() => settle(false)} />,
+    <ConfirmDialog
+      key={pending}
+      label="Save"
+      {...asked}
+      onConfirm={async () => settle(true)}
+      onClose={() => settle(false)}
+    />,
   ];
 }

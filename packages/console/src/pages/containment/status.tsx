@@ -1,11 +1,11 @@
-import type { Containment, ContainmentStatus } from '@lockstep/reports/containment-reports';
+import type { Containment, ContainmentStatus, ExposedItem } from '@lockstep/reports/containment-reports';
 import { isRotatable } from '@lockstep/reports/exposed-rotation';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { callContainment, readStatusPage, readWholeStatus, rotateAccounts } from '../../api/containment.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
-import { ConfirmButton } from '../../components/confirm-button.tsx';
+import { ConfirmButton, ConfirmDialog } from '../../components/confirm-button.tsx';
 import { downloadFile } from '../../components/download.ts';
 import { Breadcrumbs } from '../../components/navigation.tsx';
 import { ApiErrorNotice } from '../../components/notices.tsx';
@@ -67,9 +67,6 @@ function Header({ status: { containment, replace, logins }, onChange }: HeaderPr
   const { id: principal, state } = containment;
   const name = formatPrincipal(containment);
   const [outcomes, setOutcomes] = useState<readonly string[]>([]);
-  const rotate = async (): Promise<void> => {
-    setOutcomes(await rotateAccounts(request, principal));
-  };
   const release = async (): Promise<void> => {
     await callContainment(request, 'release', { principal });
     onChange();
@@ -82,13 +79,11 @@ function Header({ status: { containment, replace, logins }, onChange }: HeaderPr
         <h1 class="mono">{name}</h1>
         <span class="buttons">
           {mayHaveAccounts ? (
-            <ConfirmButton
+            <RotateButton
+              principal={principal}
               label={hasKeys ? 'Rotate accounts and keys' : 'Rotate static accounts'}
-              question={`Rotate the listed static accounts${hasKeys ? ' and certificate keys' : ''}?`}
-              onConfirm={rotate}
-            >
-              Other clients of these accounts must read the new passwords.
-            </ConfirmButton>
+              onDone={setOutcomes}
+            />
           ) : null}
           {state === 'contained' && permissions.can('sys/containment/release', 'sudo') ? (
             <ConfirmButton label="Release" question={`Release ${name}?`} onConfirm={release}>
@@ -102,6 +97,39 @@ function Header({ status: { containment, replace, logins }, onChange }: HeaderPr
         </span>
       </header>
       <Warnings warnings={outcomes} />
+    </>
+  );
+}
+
+interface RotateButtonProps {
+  readonly principal: string;
+  readonly label: string;
+  readonly onDone: (outcomes: readonly string[]) => void;
+}
+
+/** Reads all pages of the list before it asks, and rotates only what the question names. */
+function RotateButton({ principal, label, onDone }: RotateButtonProps): JSX.Element {
+  const { request } = useSession();
+  const [items, setItems] = useState<readonly ExposedItem[]>([]);
+  const ask = async (): Promise<void> => {
+    const found = (await readWholeStatus(request, principal)).replace.items.filter(isRotatable);
+    onDone(found.length === 0 ? ['The list has no static account or certificate key.'] : []);
+    setItems(found);
+  };
+  return (
+    <>
+      <ActionButton onAction={ask}>{label}</ActionButton>
+      {items.length === 0 ? null : (
+        <ConfirmDialog
+          label={label}
+          question={`${label}?`}
+          onConfirm={async () => onDone(await rotateAccounts(request, items))}
+          onClose={() => setItems([])}
+        >
+          This rotates <code>{items.map(({ namespace, path }) => namespace + path).join(', ')}</code>, and cannot be
+          undone. Their other clients must read the new credentials.
+        </ConfirmDialog>
+      )}
     </>
   );
 }

@@ -11,6 +11,7 @@ import type { ClusterFileEntry } from '../../forms/cluster-file.ts';
 import { GeneratedForm, type SubmittedValues } from '../../forms/generated-form.tsx';
 import { listEntries } from '../../forms/resources.ts';
 import { type FormSchema, readRouteForm } from '../../forms/schema.ts';
+import { usePageState } from '../../forms/use-draft.ts';
 import { buildLink } from '../../router.ts';
 import { IssueCertificateDialog } from '../issue-certificate.tsx';
 import { advance, Guide, initialProgress, MountStep, type Progress, ResourceStep } from './steps.tsx';
@@ -23,7 +24,7 @@ const rolePresets = { allow_subdomains: 'true', max_ttl: '720h' };
 
 /** Guides the user from an empty mount to a CA with a role that issues certificates. */
 export function CaGuide({ path }: { readonly path: string }): JSX.Element {
-  const [progress, setProgress] = useState(initialProgress);
+  const [progress, setProgress] = usePageState(initialProgress);
   const [isIssuing, setIssuing] = useState(false);
   const { step, mount } = progress;
   return (

@@ -8,8 +8,9 @@ import { SelectField } from '../../components/forms.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import type { Draft } from '../../forms/draft.ts';
 import { capitalize } from '../../forms/schema.ts';
+import { usePageState } from '../../forms/use-draft.ts';
 import { buildLink } from '../../router.ts';
-import { advance, Guide, initialProgress, MountStep, ResourceStep } from './steps.tsx';
+import { advance, Guide, initialProgress, MountStep, type Progress, ResourceStep } from './steps.tsx';
 
 interface DatabasePreset {
   readonly label: string;
@@ -48,19 +49,29 @@ const presets: readonly DatabasePreset[] = [
   },
 ];
 
+interface DatabaseProgress extends Progress {
+  readonly preset: DatabasePreset;
+  /** The names of the resources that the guide has created, which it edits if the user goes back. */
+  readonly connection: string;
+  readonly role: string;
+  /** The first role that the connection allows by name. */
+  readonly allowedRole: string;
+}
+
+const start: DatabaseProgress = { ...initialProgress, preset: postgresql, connection: '', role: '', allowedRole: '' };
+
 /** Guides the user to a connection and a role, and tests them against the database. */
 export function DatabaseGuide({ path }: { readonly path: string }): JSX.Element {
-  const [progress, setProgress] = useState(initialProgress);
-  const [preset, setPreset] = useState(postgresql);
-  /** The names of the resources that the guide has created, which it edits if the user goes back. */
-  const [created, setCreated] = useState({ connection: '', role: '' });
-  const [allowedRole, setAllowedRole] = useState('');
-  const { step, mount } = progress;
-  const { connection, role } = created;
+  const [progress, setProgress] = usePageState(start);
+  const { step, mount, preset, connection, role, allowedRole } = progress;
   return (
     <Guide title="Set up a database" steps={['Mount', 'Connection', 'Role', 'Test']} progress={progress}>
-      {step === 0 ? <MountStep settings={{ type: 'database' }} path={path} onDone={setProgress} /> : null}
-      {step === 1 && connection === '' ? <PresetPicker preset={preset} onChange={setPreset} /> : null}
+      {step === 0 ? (
+        <MountStep settings={{ type: 'database' }} path={path} onDone={(done) => setProgress({ ...start, ...done })} />
+      ) : null}
+      {step === 1 && connection === '' ? (
+        <PresetPicker preset={preset} onChange={(chosen) => setProgress({ ...progress, preset: chosen })} />
+      ) : null}
       {step === 1 ? (
         <ResourceStep
           mount={mount}
@@ -69,9 +80,8 @@ export function DatabaseGuide({ path }: { readonly path: string }): JSX.Element 
           isNew={connection === ''}
           presets={{ ...preset.connection, allowed_roles: 'app' }}
           onSaved={({ name, changes, entry }) => {
-            setCreated({ ...created, connection: name });
-            setAllowedRole(asStringArray(changes['allowed_roles']).find((item) => !item.includes('*')) ?? '');
-            setProgress(advance(progress, entry));
+            const allowed = asStringArray(changes['allowed_roles']).find((item) => !item.includes('*')) ?? '';
+            setProgress(advance({ ...progress, connection: name, allowedRole: allowed }, entry));
           }}
         />
       ) : null}
@@ -82,10 +92,7 @@ export function DatabaseGuide({ path }: { readonly path: string }): JSX.Element 
           name={role || allowedRole}
           isNew={role === ''}
           presets={{ db_name: connection, creation_statements: preset.statements, default_ttl: '1h', max_ttl: '24h' }}
-          onSaved={({ name, entry }) => {
-            setCreated({ ...created, role: name });
-            setProgress(advance(progress, entry));
-          }}
+          onSaved={({ name, entry }) => setProgress(advance({ ...progress, role: name }, entry))}
         />
       ) : null}
       {step === 3 ? (

@@ -3,12 +3,13 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { formatCommand } from '../../api/command-line.ts';
 import { useSession } from '../../api/session.ts';
+import { usePageState } from '../../forms/use-draft.ts';
 import { buildMountLink } from '../mounts/mount-list.tsx';
 import { advance, Guide, initialProgress, MountStep, ResourceStep } from './steps.tsx';
 
 /** Guides the user to an auth method with which pods log in. */
 export function KubernetesGuide({ path }: { readonly path: string }): JSX.Element {
-  const [progress, setProgress] = useState(initialProgress);
+  const [progress, setProgress] = usePageState(initialProgress);
   const [role, setRole] = useState('');
   const { namespace } = useSession();
   const { step, mount } = progress;

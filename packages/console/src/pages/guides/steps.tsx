@@ -13,6 +13,7 @@ import { ClusterFile, Disclosure, GeneratedForm } from '../../forms/generated-fo
 import { ResourceForm, type SavedResource } from '../../forms/resource-form.tsx';
 import { readSeenResource } from '../../forms/resources.ts';
 import { listResourceTypes, readMountDocument } from '../../forms/schema.ts';
+import { PageStateContext } from '../../forms/use-draft.ts';
 import { buildLink } from '../../router.ts';
 
 /** The state that every guide has. */
@@ -26,7 +27,7 @@ export interface Progress {
 
 export const initialProgress: Progress = { step: 0, mount: '', entries: [] };
 
-export function advance(progress: Progress, entry?: ClusterFileEntry): Progress {
+export function advance<P extends Progress>(progress: P, entry?: ClusterFileEntry): P {
   const entries = entry === undefined ? progress.entries : [...progress.entries, entry];
   return { ...progress, step: progress.step + 1, entries };
 }
@@ -34,11 +35,13 @@ export function advance(progress: Progress, entry?: ClusterFileEntry): Progress 
 interface GuideProps {
   readonly title: string;
   readonly steps: readonly string[];
+  /** From `usePageState`, so that the guide returns to a step with unsaved input. */
   readonly progress: Progress;
   readonly children: ComponentChildren;
 }
 
-export function Guide({ title, steps, progress: { step, entries }, children }: GuideProps): JSX.Element {
+export function Guide({ title, steps, progress, children }: GuideProps): JSX.Element {
+  const { step, entries } = progress;
   const list = useRef<HTMLOListElement>(null);
   // The focused button disappears with its step, so move the focus to the start of the next one.
   useLayoutEffect(() => {
@@ -55,7 +58,7 @@ export function Guide({ title, steps, progress: { step, entries }, children }: G
           </li>
         ))}
       </ol>
-      {children}
+      <PageStateContext.Provider value={progress}>{children}</PageStateContext.Provider>
       {step === steps.length - 1 ? (
         <div class="generated">
           <Disclosure title="Cluster file" render={() => <ClusterFile entries={entries} />} />

@@ -13,6 +13,7 @@ import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { buildLink } from '../../router.ts';
 
 const rotationNoticeDays = 14;
+const pollIntervalMs = 30_000;
 
 interface DueSecret {
   /** Relative to the selected namespace. Like `mount`, it ends with a slash unless it is empty. */
@@ -26,7 +27,7 @@ interface DueSecret {
 /** Page that lists the secrets whose rotation date is near or has passed. */
 export function RotationsPage(): JSX.Element {
   const session = useSession();
-  const [query] = useQuery('rotations', (signal) => listDueSecrets(session.request, signal));
+  const [query] = useQuery('rotations', (signal) => listDueSecrets(session.request, signal), pollIntervalMs);
   const columns: Columns<DueSecret> = {
     Secret: ({ namespace, mount, name }) => (
       <NamespacedLink
@@ -46,7 +47,7 @@ export function RotationsPage(): JSX.Element {
     <>
       <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current="Secret rotation" />
       <h1>Secret rotation</h1>
-      <QueryResult query={query} resource="the rotation dates">
+      <QueryResult query={query} resource="the rotation dates" showsCheckTime>
         {({ secrets, isTruncated }) => (
           <PagedTable
             title={`Due within ${rotationNoticeDays} days`}

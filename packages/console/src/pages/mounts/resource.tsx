@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { findOwnerKind } from '../../api/aliases.ts';
 import { asObjectArray, asString, type JsonObject } from '../../api/fields.ts';
 import { ApiError, type ApiResponse, encodePath } from '../../api/request.ts';
 import { useSession } from '../../api/session.ts';
@@ -15,10 +16,11 @@ import { capitalize, isPrincipalType } from '../../forms/schema.ts';
 import { navigate } from '../../router.ts';
 import { ObjectTabs } from '../inventory/object-tabs.tsx';
 import { DerivedNotice } from '../services/derived-notice.tsx';
+import { AliasHolder } from './alias-holder.tsx';
 import { CertificateStatus } from './certificate-status.tsx';
 import { buildMountLink } from './mount-list.tsx';
 import { TeamDerivedNotice, useDerivingTeam } from '../teams/notices.tsx';
-import type { SeenState } from '../../api/precondition.ts';
+import type { Seen } from '../../api/precondition.ts';
 import { OnlyCopyDialog } from '../../components/only-copy-dialog.tsx';
 
 interface ResourcePageProps {
@@ -57,7 +59,7 @@ export function ResourcePage({ resource, links, backLink }: ResourcePageProps): 
       <header class="title">
         <h1 class={name === '' ? undefined : 'mono'}>{title}</h1>
         {seen === undefined || team !== undefined ? null : (
-          <Actions resource={resource} title={title} state={seen.state} onChange={refresh} onDeleted={goBack} />
+          <Actions resource={resource} title={title} seen={seen} onChange={refresh} onDeleted={goBack} />
         )}
       </header>
       <DerivedNotice path={getResourcePath(resource)} />
@@ -117,14 +119,16 @@ function IdentityNotes({ stored }: { readonly stored: JsonObject }): JSX.Element
 interface ActionsProps {
   readonly resource: ResourceRef;
   readonly title: string;
-  readonly state: SeenState;
+  readonly seen: Seen<JsonObject>;
   readonly onChange: () => void;
   readonly onDeleted: () => void;
 }
 
-function Actions({ resource, title, state, onChange, onDeleted }: ActionsProps): JSX.Element {
+function Actions({ resource, title, seen, onChange, onDeleted }: ActionsProps): JSX.Element {
   const { request, permissions } = useSession();
   const { type, name } = resource;
+  const { state } = seen;
+  const ownerKind = findOwnerKind(getResourcePath(resource));
   const actions = type.actions
     .map((action) => ({
       ...action,
@@ -175,6 +179,7 @@ function Actions({ resource, title, state, onChange, onDeleted }: ActionsProps):
         >
           This deletes <code>{getResourcePath(resource)}</code>, and cannot be undone.
           {type.isCollection || type.deleteSummary === '' ? null : ` Effect: ${type.deleteSummary}.`}
+          {ownerKind === undefined ? null : <AliasHolder kind={ownerKind} alias={seen.value} />}
         </ConfirmButton>
       ) : null}
       {result === undefined ? null : <ResultDialog {...result} onClose={() => setResult(undefined)} />}
