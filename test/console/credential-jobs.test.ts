@@ -55,6 +55,17 @@ browserTest('marks the roles that only a policy names', async ({ page, node }) =
   await page.getByRole('dialog').getByText('may not exist').waitFor();
 });
 
+browserTest("drops the refusal of a role when another role's name is typed", async ({ page }) => {
+  await switchToMember(page);
+  await open(page, '#/credentials');
+  const row = page.getByRole('listitem').filter({ hasText: 'database/shop-dev-*' }).first();
+  await row.getByLabel('Role name').fill('other');
+  await findButton(row, 'Get credentials').click();
+  await row.getByText('permission denied').waitFor();
+  await row.getByLabel('Role name').fill('shop-dev-orders');
+  await row.getByText('permission denied').waitFor({ state: 'detached' });
+});
+
 describe('a lease', () => {
   browserTest('is found among many, and is revoked after a question that names its holder', async ({ page, node }) => {
     await open(page, '#/credentials');

@@ -367,3 +367,46 @@ browserTest('"New service" lists only the names that are allowed', async (users)
   await open(users.page, '#/services?new=yes');
   expect(await users.page.getByText(/^Allowed:/).innerText()).toBe('Allowed: shop-dev, shop-dev-*');
 });
+
+browserTest('asks again if an edit changes after the consent to break a service', async ({ page, node }) => {
+  const path = 'secret/data/force/dev/app';
+  await node.data('POST', 'sys/teams/force', {});
+  await node.data('POST', path, { data: { A: '1', B: '2', C: '3' } });
+  await node.data('POST', 'sys/services/force-dev-a', { env: { A: 'secret/force/dev/app#A' } });
+  await node.data('POST', 'sys/services/force-dev-b', { env: { B: 'secret/force/dev/app#B' } });
+  await open(page, '#/secrets/secret/force/dev/app?edit=yes');
+  const consent = page.getByLabel('Save although this breaks a service');
+  await findButton(page, 'Remove A').click();
+  await findButton(page, /^Save/).click();
+  await consent.check();
+  await page.getByLabel('Field', { exact: true }).first().fill('A');
+  await findButton(page, /^Save/).click();
+  await page.getByRole('alert').getByText('force-dev-b').waitFor();
+  expect(await readFields(node, path)).toEqual({ A: '1', B: '2', C: '3' });
+  await consent.check();
+  await findButton(page, /^Save/).click();
+  await expect.poll(() => readFields(node, path)).toEqual({ A: '2', C: '3' });
+});
+
+browserTest('reports the readers of the latest version that the page shows', async ({ page, node }) => {
+  await put(node, 'readers', { A: '1' }, { A: '2' });
+  await node.data('POST', 'kv2/delete/readers', { versions: [1] });
+  await open(page, '#/secrets/kv2/readers');
+  await page.getByRole('heading', { name: 'Who has not read version 2' }).waitFor();
+  await put(node, 'readers', { A: '3' });
+  await findButton(page, 'Undelete version 1').click();
+  await page.getByRole('link', { name: 'Version 3' }).waitFor();
+  await page.getByRole('heading', { name: 'Who has not read version 3' }).waitFor();
+});
+
+browserTest('names the source of a copied value only until the value is changed', async ({ page, node }) => {
+  await put(node, 'source/dev', { A: '1', B: '2' });
+  await put(node, 'source/production', { A: '1' });
+  await open(page, '#/environments/kv2%2Fsource%2Fdev/kv2%2Fsource%2Fproduction');
+  await findButton(page, 'Add B to kv2/source/production').click();
+  await findButton(page, 'Copy from dev').click();
+  const note = page.getByText('Filled in from version 1');
+  await note.waitFor();
+  await page.getByLabel('Value of B').fill('typed');
+  await note.waitFor({ state: 'detached' });
+});

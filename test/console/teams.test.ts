@@ -1,7 +1,7 @@
 // A member and a lead use their team's page in a real browser. The later tests continue with the pages of the first.
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { hire, password } from '../integration/access/team-people/people.fixture.ts';
+import { accept, hire, invite, password } from '../integration/access/team-people/people.fixture.ts';
 import { prepareNamespace } from '../integration/workloads/services/team.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
@@ -140,6 +140,38 @@ test('a lead who is added as a member is told that she remains a lead', async ()
     await page.getByRole('dialog', { name: 'ann remains a lead' }).waitFor();
     await press(page, 'Done');
   }
+});
+
+test("a card says why a service's check has failed", async () => {
+  const { page } = await openPage();
+  await logInWithPassword(page, 'ann', password);
+  await page.getByRole('group', { name: 'staging' }).getByText('no host is enrolled').waitFor();
+});
+
+test('a lead must agree before an invitation replaces an earlier one', async () => {
+  const earlier = await invite(node.client, 'zoe');
+  const { page } = await openPage();
+  await logInWithPassword(page, 'ann', password);
+  await press(page, 'Add a person');
+  await page.getByRole('textbox', { name: 'Name' }).fill(' Zoe');
+  await press(page, 'Add');
+  await page.getByLabel('Replace the invitation of zoe').check();
+  await press(page, 'Add');
+  await page.getByRole('dialog', { name: 'Invited zoe' }).waitFor();
+  expect(await accept(node.client, 'zoe', earlier)).toBe(400);
+});
+
+test('an open page shows that an environment has become protected', async () => {
+  await node.client.write('sys/teams/lab', { environments: { dev: { open: true } } });
+  await hire(node.client, 'kim', {}, 'lab');
+  const { page } = await openPage();
+  await page.clock.install();
+  await logInWithPassword(page, 'kim', password);
+  const card = page.getByRole('group', { name: 'dev' });
+  await expect.poll(() => card.innerText(), { timeout: 9_000 }).toMatch(/Open.*Services\s+None\s+Hosts\s+None/s);
+  await node.client.write('sys/teams/lab', { environments: { dev: {} } });
+  await page.clock.fastForward(30_000);
+  await expect.poll(() => card.innerText(), { timeout: 9_000 }).toMatch(/Protected.*Hosts\s+You may not see them/s);
 });
 
 test('a person whose rights come from a team is not said to have no policy', async () => {

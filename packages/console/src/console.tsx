@@ -117,6 +117,7 @@ function createSession(
     mounts: [],
     teams: [],
     usesAccessRequests: false,
+    refreshAccess: () => undefined,
     homeCache: new Map(),
     replace,
     end,

@@ -47,7 +47,7 @@ export function Layout(props: LayoutProps): JSX.Element {
   useLayoutEffect(() => warnings.clear('reads'), [session.namespace, location.hash]);
   const restricted = useMemo(() => {
     const { mounts, teams, usesAccessRequests, ...permissions } = access ?? unknownAccess;
-    return { ...session, request, permissions, mounts, teams, usesAccessRequests };
+    return { ...session, request, permissions, mounts, teams, usesAccessRequests, refreshAccess: refresh };
   }, [session, access]);
   return (
     <SessionContext.Provider value={restricted}>

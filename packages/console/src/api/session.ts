@@ -21,6 +21,8 @@ export interface Session extends Login {
   readonly usesAccessRequests: boolean;
   /** The teams that the token can read. */
   readonly teams: readonly ListedTeam[];
+  /** Reads the permissions, mounts and teams again, as a navigation does. */
+  readonly refreshAccess: () => void;
   readonly request: Requester;
   /** The report that is too expensive to repeat on each visit to the home page. */
   readonly homeCache: Map<'unused', { readonly requestedMs: number; readonly report: Promise<UnusedReport> }>;

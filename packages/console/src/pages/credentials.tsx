@@ -89,7 +89,7 @@ function RoleRow({
           onInput={(event) => setTypedName(event.currentTarget.value.trim())}
         />
       ) : null}
-      <ActionButton isReady={!isNamePattern(name) || typedName !== ''} onAction={get}>
+      <ActionButton key={role} isReady={!isNamePattern(name) || typedName !== ''} onAction={get}>
         Get credentials
       </ActionButton>
       {action === 'static-creds' && issued?.role === role ? <IssuedCredentials {...issued} /> : null}

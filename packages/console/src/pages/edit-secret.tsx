@@ -135,7 +135,10 @@ function SaveForm(props: SaveFormProps): JSX.Element {
   const session = useSession();
   const base = { fields: toEditableSecret(edit.base), version: edit.base.version };
   const getValue = (): JsonObject => parseInput(edit.input);
-  const [force, setForce] = useState<boolean>();
+  // The consent to break a service covers only the write that the server has refused.
+  const attempt = JSON.stringify([base.version, edit.input]);
+  const [refusal, setRefusal] = useState<{ readonly attempt: string; readonly force: boolean }>();
+  const force = refusal?.attempt === attempt ? refusal.force : undefined;
   const [stale, setStale] = useState<{ readonly summary: string; readonly action?: 'follow' | 'keep' }>();
   /** Throws if a field would keep the old value of another, until the user has decided on exactly those fields. */
   const resolveCopies = (edited: JsonObject): JsonObject => {
@@ -166,7 +169,7 @@ function SaveForm(props: SaveFormProps): JSX.Element {
         ...(force ? { force } : {}),
       });
     } catch (error) {
-      if (toApiError(error).subcode === 'required-field') setForce(false);
+      if (toApiError(error).subcode === 'required-field') setRefusal({ attempt, force: false });
       if (toApiError(error).subcode !== 'exists') throw error;
       setKnownToExist(true);
       throw new Error('Not saved: the secret exists. To replace it, select the option and save again.', {
@@ -209,7 +212,7 @@ function SaveForm(props: SaveFormProps): JSX.Element {
           ))}
       {force === undefined ? null : (
         <label class="option">
-          <input type="checkbox" checked={force} onChange={() => setForce(!force)} />
+          <input type="checkbox" checked={force} onChange={() => setRefusal({ attempt, force: !force })} />
           Save although this breaks a service
         </label>
       )}

@@ -158,7 +158,9 @@ function Details(props: VersionsProps): JSX.Element {
           <SecretVersionList {...props} />
         </>
       ) : null}
-      {canReadReport(permissions, 'path') ? <SecretAccess path={buildKvPolicyPath(mount, 'data', name)} /> : null}
+      {canReadReport(permissions, 'path') ? (
+        <SecretAccess key={history.current} path={buildKvPolicyPath(mount, 'data', name)} />
+      ) : null}
     </>
   );
 }

@@ -6,10 +6,13 @@ import type { JsonObject } from '../../api/fields.ts';
 import { buildKvPolicyPath, findSecret } from '../../api/kv.ts';
 import { type Session, useSession } from '../../api/session.ts';
 import { ActionButton } from '../../components/action.tsx';
+import { type Row, secretToRows } from '../secret-rows.ts';
 import type { ComparedValue } from './value-comparison.tsx';
 
 interface CopyFieldProps {
   readonly field: string;
+  /** The form's current input. */
+  readonly rows: readonly Row[];
   readonly sources: readonly ComparedValue[];
   readonly target: Pick<ComparedValue, 'mount' | 'path'>;
   /** Receives the field in the form of `toEditableSecret`. */
@@ -17,11 +20,12 @@ interface CopyFieldProps {
 }
 
 /** Buttons that fill in a field from another environment. A value is read only when its button is selected. */
-export function CopyFieldButtons({ field, sources, target, onCopy }: CopyFieldProps): JSX.Element {
+export function CopyFieldButtons({ field, rows, sources, target, onCopy }: CopyFieldProps): JSX.Element {
   const session = useSession();
-  const [note, setNote] = useState('');
+  const [copied, setCopied] = useState<{ readonly row: Row | undefined; readonly note: string }>();
+  const isUnchanged = rows.some(({ key, text }) => key === field && text === copied?.row?.text);
   const copy = async (source: ComparedValue): Promise<void> => {
-    setNote('');
+    setCopied(undefined);
     const { fields, references, version } = await findSecret(session, source.mount, source.path);
     if (!Object.hasOwn(fields, field)) throw new Error(`${source.label} no longer has the field ${field}.`);
     // As in `kv copy --field`: the value contains other fields, and the template could redirect the target's.
@@ -29,11 +33,13 @@ export function CopyFieldButtons({ field, sources, target, onCopy }: CopyFieldPr
       const others = listReferencedNames(references[field] ?? '').join(', ');
       throw new Error(`Nothing was copied, because ${field} follows ${others}. Enter its value or reference here.`);
     }
-    onCopy(toEditableSecret({ fields: { [field]: fields[field] }, references: {} }));
+    const value = toEditableSecret({ fields: { [field]: fields[field] }, references: {} });
+    onCopy(value);
     const isExposed = isOpen(session, source) === true && isOpen(session, target) === false;
-    setNote(
-      `Filled in from version ${version} in ${source.label}.${isExposed ? ' Every member can read that source.' : ''}`,
-    );
+    setCopied({
+      row: secretToRows(value)[0],
+      note: `Filled in from version ${version} in ${source.label}.${isExposed ? ' Every member can read that source.' : ''}`,
+    });
   };
   return (
     <>
@@ -45,7 +51,7 @@ export function CopyFieldButtons({ field, sources, target, onCopy }: CopyFieldPr
         ))}
       </div>
       <p class="muted" role="status">
-        {note}
+        {isUnchanged ? copied?.note : ''}
       </p>
     </>
   );

@@ -239,7 +239,9 @@ function SecretRows({
       ...target,
       fields: [key],
       allowsEmpty: true,
-      renderSources: (fill) => <CopyFieldButtons field={key} sources={sources} target={target} onCopy={fill} />,
+      renderSources: (input, fill) => (
+        <CopyFieldButtons field={key} rows={input} sources={sources} target={target} onCopy={fill} />
+      ),
     });
   };
   return (

@@ -5,7 +5,7 @@ import { buildKvPolicyPath, type KvMount, findSecret, type SecretValue, writeSec
 import { useSession } from '../../api/session.ts';
 import { ActionForm, Dialog } from '../../components/forms.tsx';
 import { SecretRows, renderSecretChanges, toSeen } from '../edit-secret.tsx';
-import { rowsToSecret, secretToRows } from '../secret-rows.ts';
+import { type Row, rowsToSecret, secretToRows } from '../secret-rows.ts';
 import type { JsonObject } from '../../api/fields.ts';
 import type { Seen } from '../../api/precondition.ts';
 import { EditStatus } from '../../forms/edit-status.tsx';
@@ -55,7 +55,7 @@ export interface MissingFields {
   /** An empty value does not satisfy a service, so it is refused by default. */
   readonly allowsEmpty?: true;
   /** Renders controls that fill in fields. */
-  readonly renderSources?: (fill: (fields: JsonObject) => void) => JSX.Element;
+  readonly renderSources?: (rows: readonly Row[], fill: (fields: JsonObject) => void) => JSX.Element;
 }
 
 type AddSecretDialogProps = MissingFields & { readonly onDone: () => void; readonly onClose: () => void };
@@ -131,7 +131,9 @@ function AddFieldsForm(props: AddSecretDialogProps & { readonly secret: SecretVa
           : 'If the secret exists, it keeps its other fields.'}
       </p>
       <SecretRows mount={mount} rows={edit.input} onChange={(rows) => edit.update(() => rows)} />
-      {props.renderSources?.((fields) => edit.update((rows) => secretToRows({ ...rowsToSecret(rows), ...fields })))}
+      {props.renderSources?.(edit.input, (fields) =>
+        edit.update((rows) => secretToRows({ ...rowsToSecret(rows), ...fields })),
+      )}
       <EditStatus edit={edit} renderChanges={renderSecretChanges} />
     </ActionForm>
   );

@@ -40,6 +40,9 @@ export function AddPersonButton(props: {
     setOpen(false);
   };
   const [added, setAdded] = useState<Addition>();
+  const invitation = props.people?.value.find(
+    ({ kind, name }) => kind === 'invitation' && name === input.name.trim().toLowerCase(),
+  );
   const submit = async (field: (name: string) => string): Promise<void> => {
     if (props.people === undefined) {
       props.onDone();
@@ -82,6 +85,12 @@ export function AddPersonButton(props: {
               onChange={(role) => draft.set({ ...input, role })}
               choices={roles}
             />
+            {invitation === undefined ? null : (
+              <label key={invitation.name} class="option">
+                <input type="checkbox" required />
+                Replace the invitation of {invitation.name}. The earlier link stops working
+              </label>
+            )}
           </ActionForm>
         </Dialog>
       ) : null}

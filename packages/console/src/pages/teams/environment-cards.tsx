@@ -29,8 +29,11 @@ export function EnvironmentCards({ team, requestable, onRequested }: CardsProps)
     async (signal) => {
       const listed = (await listServices(request, signal)) ?? [];
       const health = listed.length === 0 ? undefined : await readServiceHealth(request, { signal });
-      const results = new Map(health?.services.map(({ name, result }) => [name, result]));
-      return listed.map(({ name, owner }) => ({ name, owner, result: results.get(name) ?? 'unchecked' }));
+      const results = new Map(health?.services.map((one) => [one.name, one]));
+      return listed.map(({ name, owner }) => {
+        const { result = 'unchecked', message = '' } = results.get(name) ?? {};
+        return { name, owner, result, message };
+      });
     },
     pollIntervalMs,
   );
@@ -63,12 +66,13 @@ export function EnvironmentCards({ team, requestable, onRequested }: CardsProps)
               rows={all
                 .filter(({ owner }) => owner === group)
                 .sort((a, b) => Number(a.result === 'ok') - Number(b.result === 'ok'))
-                .map(({ name, result }) => (
+                .map(({ name, result, message }) => (
                   <p key={name} class="title">
                     <a class="mono" href={buildLink('services', [name])}>
                       {name}
                     </a>
                     <ResultLabel result={result} />
+                    {result === 'ok' ? null : <small>{message}</small>}
                   </p>
                 ))}
             />

@@ -1,13 +1,18 @@
 import type { JSX } from 'preact';
+import { useEffect } from 'preact/hooks';
 import { useSession } from '../../api/session.ts';
+import { type ListedTeam, listTeams } from '../../api/teams.ts';
+import { useQuery } from '../../api/use-query.ts';
 import { LinkList } from '../../components/navigation.tsx';
 import { EmptyState } from '../../components/notices.tsx';
 import { buildLink, type HashRoute } from '../../router.ts';
 import { TeamPage } from './team.tsx';
 
+const pollIntervalMs = 30_000;
+
 /** Renders `#/teams/NAME`, and `#/teams`, which shows the only team or a list. */
 export function TeamsPage({ parts: [name = ''] }: HashRoute): JSX.Element {
-  const { teams } = useSession();
+  const teams = useCurrentTeams();
   const team = name === '' && teams.length === 1 ? teams[0] : teams.find((one) => one.name === name);
   if (team !== undefined) return <TeamPage key={team.name} team={team} />;
   const rows = teams.map((one) => ({ name: one.name, href: buildLink('teams', [one.name]), notes: [one.role ?? ''] }));
@@ -22,4 +27,16 @@ export function TeamsPage({ parts: [name = ''] }: HashRoute): JSX.Element {
       <LinkList rows={rows} />
     </>
   );
+}
+
+/** Returns the session's teams. When a team or the user's role in it changes, reads her permissions again too. */
+function useCurrentTeams(): readonly ListedTeam[] {
+  const { request, teams, refreshAccess } = useSession();
+  const [query] = useQuery('teams', (signal) => listTeams(request, signal), pollIntervalMs);
+  useEffect(() => {
+    // A refresh could remove the part of the page that has opened a dialog.
+    if (query.kind !== 'loaded' || document.querySelector('dialog[open]') !== null) return;
+    if (JSON.stringify(query.value) !== JSON.stringify(teams)) refreshAccess();
+  }, [query.kind === 'loaded' ? query.value : undefined]);
+  return teams;
 }
