@@ -337,7 +337,7 @@ describe("a developer with only her team's policy", () => {
     await press(page, 'Save');
     await page.getByRole('alert').getByText('someone else has changed key').waitFor();
     await press(page, 'Save');
-    await page.getByRole('alert').getByText('already has the field "key"').waitFor();
+    expect(await page.getByLabel('Replace their change').and(page.locator(':invalid')).count()).toBe(1);
     expect(await readSecret('shop/race')).toEqual({ key: 'theirs' });
   });
 });

@@ -30,4 +30,6 @@ export interface Objection {
   readonly reservedVariables: readonly string[];
   /** True if the service's owner may write the secret. No other team can block its writes. */
   readonly isBlocking: boolean;
+  /** Phrases for the other services that the write breaks, such as `service "web"` and `2 other services`. */
+  readonly others: readonly string[];
 }

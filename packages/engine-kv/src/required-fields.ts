@@ -112,7 +112,8 @@ function readVersion(state: ReadableState, path: string, version: SecretVersion 
   return version && state.get(secretVersionStorageKey(path, version.version));
 }
 
-function describeObjection({ fields, reservedVariables, service }: Objection): { message: string; advice: string } {
+function describeObjection(objection: Objection): { message: string; advice: string } {
+  const { fields, reservedVariables, service, others } = objection;
   const formatList = (names: readonly string[]): string =>
     names.slice(0, lostFieldsMax).join(', ') + (names.length > lostFieldsMax ? ' and more' : '');
   const problems: string[] = [];
@@ -133,5 +134,6 @@ function describeObjection({ fields, reservedVariables, service }: Objection): {
       "use another field name (for env_from and a runtime's variable, you can instead name the variable in the service's env as NAME: PATH#FIELD)",
     );
   }
-  return { message: `this write ${problems.join(', and ')}`, advice: steps.join('; ') };
+  const further = others.length === 0 ? '' : `; it also breaks ${new Intl.ListFormat('en').format(others)}`;
+  return { message: `this write ${problems.join(', and ')}${further}`, advice: steps.join('; ') };
 }

@@ -1,5 +1,5 @@
 // Invariants: a rollback needs only `update`, and restores its version. Only a forced write, or a rollback to the
-// preceding version, removes a required field or adds a reserved one. A move loses no write.
+// preceding version, removes a required field or adds a reserved one. A warning counts all services. A move loses no write.
 // The report on a moved secret has the readers of its earlier paths, or a gap. A `deny` without `data/` denies.
 // Concurrent conditional writes lose no update. A patch tells a reader of a stale copy.
 import type { PathReport } from '@lockstep/reports/access-reports';
@@ -52,19 +52,24 @@ async function undoTypo(world: World, random: SeededRandom, id: number): Promise
     { env: { KEY: `edited/${id}#key` } },
     { env_from: [`edited/${id}`], require: ['key'] },
   ]);
-  await write(service, { owner: 'editors', runs_on: toRunsOn('acme/edited@main', 'edited-jobs'), ...needs });
+  const services = [service, `${service}-twin`];
+  for (const one of services)
+    await write(one, { owner: 'editors', runs_on: toRunsOn('acme/edited@main', 'edited-jobs'), ...needs });
   const writer = {
     token: (await write('auth/token/create', { policies: ['edit-only'], ttl: '1h' })).auth.client_token,
   };
   const data = random.pick([{ kye: 'bad' }, { key: '' }]);
   check(!isAccepted(await call('write', path, { data }, writer)), 'required-field');
-  await write(path, { data, options: { force: true } }, writer);
+  const { warnings } = await write(path, { data, options: { force: true } }, writer);
+  // A repeated attempt finds the field already removed, and has no warning.
+  const objection = warnings?.find((warning) => warning.includes('requires'));
+  check(objection?.includes('also breaks 1 other service') ?? true, 'other-services');
   check(!(await read<ServiceCheck>(`${service}/check`)).data.ok, 'check');
   await expect('kv-rollback', true, call('write', `edited/rollback/${id}`, { version: 1 }, writer));
   check((await read<{ data: { key?: string } }>(path)).data.data.key === 'good', 'rollback');
   await write(`edited/copy/${id}`, { to: `${id}-copy` });
   await expect('kv-copy', false, call('write', `edited/copy/${id}`, { to: `${id}-loot` }, writer));
-  await world.remove(service);
+  for (const one of services) await world.remove(one);
 }
 
 async function undoAddition(world: World, random: SeededRandom, id: number): Promise<void> {

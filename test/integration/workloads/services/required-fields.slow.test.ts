@@ -69,6 +69,19 @@ test.each([
   },
 );
 
+test('a refusal and a warning mention each service that the write breaks', async () => {
+  await declare('many', { env: { KEY: 'secret/many#key' } });
+  const others = Array.from({ length: 7 }, (_, at) => `shop-many-${at}`);
+  for (const name of others)
+    await root.write(`sys/services/${name}`, { owner: 'shop', runs_on: job, env: { NOTE: 'secret/many#note' } });
+  const named = others.slice(0, 5).map((name) => `service "${name}"`);
+  const message = `which service "shop-many" requires; it also breaks ${named.join(', ')}, and 2 other services`;
+  expect(await put('many', { a: 'x' })).toContain(message);
+  const hidden = await put('many', { a: 'x' }, {}, await grantPolicy(root, 'unaware', writeOnly));
+  expect(hidden).toMatch(/^400.*which a service requires; it also breaks 7 other services/);
+  expect(await put('many', { a: 'x' }, force)).toContain(message);
+});
+
 test('gRPC refuses the write too, and can force it', async () => {
   await declare('grpc');
   const client = openClient({ addresses: [node.grpc], caFile: node.caFile, token: writer.token });

@@ -16,6 +16,9 @@ import type { PermissionSource } from '../authorize/authenticate.ts';
 import { findGroupAcl } from './owner-access.ts';
 import type { Scope } from '../scope.ts';
 
+/** Maximum number of further services that an objection names. */
+const namedOthersMax = 5;
+
 export type ConsumerSource = PermissionSource & { readonly withoutTracking: <T>(work: () => T) => T };
 
 /** Implements `ClusterView.findSecretConsumers`. A secret without services costs one read. */
@@ -46,28 +49,34 @@ async function findObjection(
   const listNewReservedVariables = createReservedVariableFinder(change);
   const pacer = { yieldedAtMs: performance.now() };
   const checkedOwners = new Set<string>();
-  let first: Objection | undefined;
+  const broken: string[] = [];
+  let strongest: (Omit<Objection, 'service' | 'others'> & { readonly name: string }) | undefined;
   for (const name of names) {
     await yieldIfTimeSliceElapsed(pacer);
     const record = readServiceRecord(state, name);
     const requirement = record?.requirements.find(({ path }) => path === secret.path);
     if (record === undefined || requirement === undefined) continue;
     const definition: ServiceDefinition = JSON.parse(record.definitionJson);
-    if (checkedOwners.has(definition.owner)) continue;
     const fields = listLostFields(requirement, definition);
     const reservedVariables = listNewReservedVariables(requirement, definition);
     if (fields.length + reservedVariables.length === 0) continue;
+    broken.push(name);
+    if (strongest?.isBlocking === true || checkedOwners.has(definition.owner)) continue;
     checkedOwners.add(definition.owner);
-    const objection = {
-      service: describeService([name], caller),
-      fields,
-      reservedVariables,
-      isBlocking: mayWrite(secret, definition.owner),
-    };
-    if (objection.isBlocking) return objection;
-    first ??= objection;
+    const isBlocking = mayWrite(secret, definition.owner);
+    if (isBlocking || strongest === undefined) strongest = { name, fields, reservedVariables, isBlocking };
   }
-  return first;
+  if (strongest === undefined) return undefined;
+  const { name, ...objection } = strongest;
+  const others = broken.filter((other) => other !== name);
+  return { ...objection, service: describeService([name], caller), others: describeOthers(others, caller) };
+}
+
+function describeOthers(names: readonly string[], caller: Caller | undefined): readonly string[] {
+  const visible = names.values().filter((name) => mayRead(name, caller));
+  const phrases = [...visible.take(namedOthersMax)].map((name) => `service "${name}"`);
+  const rest = names.length - phrases.length;
+  return rest === 0 ? phrases : [...phrases, `${rest} other ${rest === 1 ? 'service' : 'services'}`];
 }
 
 /** It compares names and not values, so that a refusal cannot confirm a guess of a stored value. */
@@ -92,8 +101,10 @@ function mayWrite({ runtime, scope, path }: UsedSecret, owner: string): boolean 
 }
 
 function describeService(names: readonly string[], caller: Caller | undefined): string {
-  const visible = names.find((name) =>
-    caller?.listCapabilities?.(getServicePath(name)).some((one) => one === 'read' || one === 'root'),
-  );
+  const visible = names.find((name) => mayRead(name, caller));
   return visible === undefined ? 'a service' : `service "${visible}"`;
+}
+
+function mayRead(service: string, caller: Caller | undefined): boolean {
+  return caller?.listCapabilities?.(getServicePath(service)).some((one) => one === 'read' || one === 'root') === true;
 }
