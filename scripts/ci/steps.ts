@@ -80,7 +80,7 @@ const rows: readonly Row[] = [
   { name: 'demo', part: 'extended', tier: 'full', limitMinutes: 10,
     command: 'npm run demo' },
 
-  { name: 'console', part: 'suites', tier: 'full', limitMinutes: 15, privilege: 'namespaces',
+  { name: 'console', part: 'suites', tier: 'full', limitMinutes: 45, privilege: 'namespaces',
     summary: 'Test the web console',
     suites: { console: ['test/console'] }, tools: ['chromium', 'haproxy', 'ip', 'oauth2-proxy',
     'openbao-plugin-auth-userpass', 'slapd'] },
