@@ -206,13 +206,13 @@ for (const editor of editors)
   });
 
 browserTest('still asks before it replaces a change after a second, unrelated one', async ({ page, node }) => {
-  await send(node, [put('twice', { A: '1', B: '1' })]);
-  await open(page, '#/secrets/kv2/twice?edit=yes');
+  await send(node, [put('busy', { A: '1', B: '1' })]);
+  await open(page, '#/secrets/kv2/busy?edit=yes');
   await page.getByLabel('Value of A').fill('ours');
-  await send(node, [put('twice', { A: 'theirs', B: '1' })]);
+  await send(node, [put('busy', { A: 'theirs', B: '1' })]);
   await findButton(page, /^Save/).click();
   await page.getByLabel('Replace their change').check();
-  await send(node, [put('twice', { A: 'theirs', B: '2' })]);
+  await send(node, [put('busy', { A: 'theirs', B: '2' })]);
   await findButton(page, /^Save/).click();
   await page.getByRole('alert').getByText('changed B. Saving again replaces their change to A').waitFor();
 });
