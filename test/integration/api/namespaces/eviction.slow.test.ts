@@ -123,6 +123,7 @@ describe('in a locked namespace', () => {
     expect(await rootInTeam.write('auth/token/lookup-accessor', { accessor }, 'data.accessor')).toBe(accessor);
     expect(await rootInTeam.read('sys/leases/lookup/ssh?list=true', 'data.keys')).toEqual(['creds/']);
     expect(await root.write('sys/leases/lookup', { lease_id: leaseId }, 'data.id')).toBe(leaseId);
+    expect(await rootInTeam.read('sys/leases/search', 'data.leases')).toMatchObject([{ id: leaseId }]);
     await rootInTeam.write('sys/leases/revoke-prefix/ssh');
     expect(hasLease(leaseId)).toBe(false);
     await rootInTeam.write('auth/approle/role/web/secret-id-accessor/destroy', { secret_id_accessor });
@@ -152,7 +153,7 @@ describe('in a locked namespace', () => {
     await lock('team');
     expect(await listOpen(team)).toEqual([]);
     const expected =
-      /lookup|revoke|destroy$|x\/remove$|accessors$|secret-id$|^sys\/containment|^sys\/leases(?:\/count)?$/;
+      /lookup|revoke|destroy$|x\/remove$|accessors$|secret-id$|^sys\/containment|^sys\/leases(?:\/count|\/search)?$/;
     expect((await listOpen(rootInTeam)).filter((path) => !expected.test(path))).toEqual([]);
     expect(await rootInTeam.status('POST', 'auth/approle/role/web/secret-id')).toBe(503);
   });
