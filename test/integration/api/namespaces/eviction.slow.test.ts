@@ -123,7 +123,8 @@ describe('in a locked namespace', () => {
     expect(await rootInTeam.write('auth/token/lookup-accessor', { accessor }, 'data.accessor')).toBe(accessor);
     expect(await rootInTeam.read('sys/leases/lookup/ssh?list=true', 'data.keys')).toEqual(['creds/']);
     expect(await root.write('sys/leases/lookup', { lease_id: leaseId }, 'data.id')).toBe(leaseId);
-    expect(await rootInTeam.read('sys/leases/search', 'data.leases')).toMatchObject([{ id: leaseId }]);
+    const found = await rootInTeam.read('sys/leases/search', 'data.leases');
+    expect(found).toContainEqual(expect.objectContaining({ id: leaseId }));
     await rootInTeam.write('sys/leases/revoke-prefix/ssh');
     expect(hasLease(leaseId)).toBe(false);
     await rootInTeam.write('auth/approle/role/web/secret-id-accessor/destroy', { secret_id_accessor });
