@@ -269,7 +269,8 @@ browserTest('rolls back past an added field that a service maps', async ({ page,
 
 browserTest('rolls back a halted rollout past an added field, and restores nothing twice', async ({ page, node }) => {
   await node.client.write('sys/teams/halt', {});
-  const [path, service] = ['secret/data/halt/dev/web', 'sys/services/halt-dev-web'];
+  const path = 'secret/data/halt/dev/web';
+  const service = 'sys/services/halt-dev-web';
   const write = (data: JsonObject) => node.data('POST', path, { data });
   const definition = { env_from: ['secret/halt/dev/web'] };
   await write({ KEY: 'good' });

@@ -95,7 +95,9 @@ function writeAlias(call: Call, input: AliasInput, isOfGroup: boolean): Decision
   };
 }
 
-/** Implements `replacesObject`. Throws if a new alias would delete that of its group, which another name does not avoid. */
+/**
+ * Implements `replacesObject`. Throws if a new alias would delete that of its group, which another name does not avoid.
+ */
 function replacesAlias(call: Call, input: AliasInput, isOfGroup: boolean): boolean {
   const { id, name, mount_accessor: mountAccessor } = input;
   if (id !== '' || findAliasByName(call.state, { mountAccessor, name, isGroupAlias: isOfGroup }) !== undefined)

@@ -30,7 +30,10 @@ interface ResourceFormProps {
   readonly onCancel?: () => void;
 }
 
-/** Creates or edits a role, user, configuration or other resource. It asks before an edit that ends access or is permanent. */
+/**
+ * Creates or edits a role, user, configuration or other resource. It asks before an edit that ends access or is
+ * permanent.
+ */
 export function ResourceForm(props: ResourceFormProps): JSX.Element {
   const { resource, seen, onSaved } = props;
   const { type } = resource;
