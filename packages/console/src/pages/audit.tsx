@@ -83,6 +83,7 @@ function Search({ query }: { readonly query: URLSearchParams }): JSX.Element {
               .map((name) => [name, field(name).trim()] as const)
               .filter(([, value]) => value !== '');
             const filters = Object.fromEntries(filled);
+            // `navigate` compares the URL's text, which can spell the same filters differently.
             if (new URLSearchParams(filters).toString() === query.toString()) reloadPage();
             else navigate(buildLink('audit', [], filters));
           }}

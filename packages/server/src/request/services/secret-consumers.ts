@@ -49,7 +49,8 @@ async function findObjection(
   const listNewReservedVariables = createReservedVariableFinder(change);
   const pacer = { yieldedAtMs: performance.now() };
   const checkedOwners = new Set<string>();
-  const broken: string[] = [];
+  let brokenCount = 0;
+  const readable: string[] = [];
   let strongest: (Omit<Objection, 'service' | 'others'> & { readonly name: string }) | undefined;
   for (const name of names) {
     await yieldIfTimeSliceElapsed(pacer);
@@ -60,7 +61,9 @@ async function findObjection(
     const fields = listLostFields(requirement, definition);
     const reservedVariables = listNewReservedVariables(requirement, definition);
     if (fields.length + reservedVariables.length === 0) continue;
-    broken.push(name);
+    brokenCount += 1;
+    // One more than is named, because the strongest objection may be among them.
+    if (readable.length <= namedOthersMax && mayRead(name, caller)) readable.push(name);
     if (strongest?.isBlocking === true || checkedOwners.has(definition.owner)) continue;
     checkedOwners.add(definition.owner);
     const isBlocking = mayWrite(secret, definition.owner);
@@ -68,14 +71,13 @@ async function findObjection(
   }
   if (strongest === undefined) return undefined;
   const { name, ...objection } = strongest;
-  const others = broken.filter((other) => other !== name);
-  return { ...objection, service: describeService([name], caller), others: describeOthers(others, caller) };
+  const named = readable.filter((other) => other !== name).slice(0, namedOthersMax);
+  return { ...objection, service: describeService([name], caller), others: describeOthers(named, brokenCount - 1) };
 }
 
-function describeOthers(names: readonly string[], caller: Caller | undefined): readonly string[] {
-  const visible = names.values().filter((name) => mayRead(name, caller));
-  const phrases = [...visible.take(namedOthersMax)].map((name) => `service "${name}"`);
-  const rest = names.length - phrases.length;
+function describeOthers(named: readonly string[], count: number): readonly string[] {
+  const phrases = named.map((name) => `service "${name}"`);
+  const rest = count - named.length;
   return rest === 0 ? phrases : [...phrases, `${rest} other ${rest === 1 ? 'service' : 'services'}`];
 }
 
