@@ -39,3 +39,9 @@ it('ignores the restart of a reload, unless the program crashes or does not retu
   expect(listChanges((at) => at < 100 || at === 105, [100])).toBe('healthy 10, unhealthy 106');
   expect(listChanges((at) => at < 100, [100, 120, 140])).toBe('healthy 10, unhealthy 130');
 });
+
+it('does not add up the successes before and after a reload', () => {
+  // The program exits six seconds after each start.
+  expect(listChanges((at) => at < 11, [5])).not.toMatch(/^healthy/);
+  expect(listChanges(() => true, [5])).toBe('healthy 15');
+});

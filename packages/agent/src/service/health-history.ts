@@ -35,7 +35,9 @@ export class HealthHistory {
   record(error: string | undefined, nowMs: number, reloadedMs: number): void {
     if (error !== undefined) return this.#recordFailure(error, nowMs, reloadedMs);
     this.#passingSinceMs ??= nowMs;
-    if (nowMs - this.#passingSinceMs < (this.#crashedMs > reloadedMs ? crashLoopPeriodMs : healthyAfterMs)) return;
+    // A reload can replace the program, so the earlier successes say nothing about the new one.
+    const sinceMs = this.state === 'healthy' ? this.#passingSinceMs : Math.max(this.#passingSinceMs, reloadedMs);
+    if (nowMs - sinceMs < (this.#crashedMs > reloadedMs ? crashLoopPeriodMs : healthyAfterMs)) return;
     this.state = 'healthy';
     this.error = undefined;
     this.#failingSinceMs = undefined;
