@@ -28,7 +28,9 @@ export function createReservedFieldFinder(fields: JsonObject): ReservedFieldFind
   let examinedLength = 0;
   const listForPrefix = (prefix: string | undefined): readonly ReservedField[] => {
     const known = byPrefix.get(prefix);
-    if (known !== undefined || examinedLength >= examinedNameLengthMax) return known ?? [];
+    if (known !== undefined) return known;
+    // Nearly all reserved names arise without a prefix, so other services' prefixes must not displace that case.
+    if (prefix !== undefined && examinedLength >= examinedNameLengthMax) return [];
     const found = Object.keys(fields).flatMap((field) => {
       const variable = toVariableName(field, prefix);
       examinedLength += variable.length;

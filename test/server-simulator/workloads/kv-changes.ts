@@ -1,5 +1,5 @@
 // Invariants: a rollback needs only `update`, and restores its version. Only a forced write, or a rollback to the
-// preceding version, removes a required field or adds a reserved one. A warning counts all services.
+// preceding version, removes a required field or adds a reserved one. A warning mentions further services.
 // A move loses no write.
 // The report on a moved secret has the readers of its earlier paths, or a gap. A `deny` without `data/` denies.
 // Concurrent conditional writes lose no update. A patch tells a reader of a stale copy.

@@ -75,11 +75,23 @@ test('a refusal and a warning mention each service that the write breaks', async
   for (const name of others)
     await root.write(`sys/services/${name}`, { owner: 'shop', runs_on: job, env: { NOTE: 'secret/many#note' } });
   const named = others.slice(0, 5).map((name) => `service "${name}"`);
-  const message = `which service "shop-many" requires; it also breaks ${named.join(', ')}, and 2 other services`;
+  const message = `which service "shop-many" requires; it also breaks ${named.join(', ')}, and other services`;
   expect(await put('many', { a: 'x' })).toContain(message);
   const hidden = await put('many', { a: 'x' }, {}, await grantPolicy(root, 'unaware', writeOnly));
-  expect(hidden).toMatch(/^400.*which a service requires; it also breaks 7 other services/);
+  expect(hidden).toMatch(/^400.*which a service requires; it also breaks other services/);
   expect(await put('many', { a: 'x' }, force)).toContain(message);
+});
+
+test("another owner's many prefixes do not hide a reserved variable", async () => {
+  const settings = Object.fromEntries(Array.from({ length: 1_000 }, (_, at) => [`database_setting_${at}`, 'v']));
+  await root.write('secret/data/wide', { data: { ...settings, key: 'k', note: 'n' } });
+  const define = (name: string, definition: object) =>
+    root.write(`sys/services/${name}`, { runs_on: job, ...definition });
+  for (let at = 0; at < 6; at++)
+    await define(`a-wide-${at}`, { owner: 'readers', env: { [`APP${at}`]: 'secret/wide' } });
+  await define('shop-wide', { owner: 'shop', env_from: ['secret/wide'], require: ['key'] });
+  for (const rest of [{}, { note: 'n' }])
+    expect(await put('wide', { ...settings, ...rest, key: 'k', LD_PRELOAD: 'x' })).toMatch(/^400.*LD_PRELOAD/);
 });
 
 test('gRPC refuses the write too, and can force it', async () => {

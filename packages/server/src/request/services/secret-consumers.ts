@@ -16,8 +16,8 @@ import type { PermissionSource } from '../authorize/authenticate.ts';
 import { findGroupAcl } from './owner-access.ts';
 import type { Scope } from '../scope.ts';
 
-/** Maximum number of further services that an objection names. */
-const namedOthersMax = 5;
+/** Maximum number of further services that an objection names or counts. */
+const describedOthersMax = 5;
 
 export type ConsumerSource = PermissionSource & { readonly withoutTracking: <T>(work: () => T) => T };
 
@@ -39,46 +39,70 @@ interface UsedSecret {
   readonly path: string;
 }
 
+interface BrokenService extends Pick<Objection, 'fields' | 'reservedVariables'> {
+  readonly name: string;
+  readonly owner: string;
+}
+
 async function findObjection(
   secret: UsedSecret,
   names: readonly string[],
   ...[change, caller]: Parameters<SecretConsumers['findObjection']>
 ): Promise<Objection | undefined> {
-  const state = secret.runtime.state(secret.scope.mounts.service);
+  const checkedOwners = new Set<string>();
+  let strongest: BrokenService | undefined;
+  let isBlocking = false;
+  for await (const service of findBrokenServices(secret, names, change, checkedOwners)) {
+    checkedOwners.add(service.owner);
+    isBlocking = mayWrite(secret, service.owner);
+    if (isBlocking || strongest === undefined) strongest = service;
+    if (isBlocking) break;
+  }
+  if (strongest === undefined) return undefined;
+  const { name, fields, reservedVariables } = strongest;
+  // A search examines a limited number of prefixes, so this one must not be part of the one that decides.
+  const remaining = names.filter((other) => other !== name);
+  const others = await describeOthers(findBrokenServices(secret, remaining, change, new Set()), caller);
+  return { service: describeService([name], caller), fields, reservedVariables, isBlocking, others };
+}
+
+async function* findBrokenServices(
+  { runtime, scope, path }: UsedSecret,
+  names: readonly string[],
+  change: FieldChange,
+  skippedOwners: ReadonlySet<string>,
+): AsyncGenerator<BrokenService> {
+  const state = runtime.state(scope.mounts.service);
   const listLostFields = createLostFieldFinder(change);
   const listNewReservedVariables = createReservedVariableFinder(change);
   const pacer = { yieldedAtMs: performance.now() };
-  const checkedOwners = new Set<string>();
-  let brokenCount = 0;
-  const readable: string[] = [];
-  let strongest: (Omit<Objection, 'service' | 'others'> & { readonly name: string }) | undefined;
   for (const name of names) {
     await yieldIfTimeSliceElapsed(pacer);
     const record = readServiceRecord(state, name);
-    const requirement = record?.requirements.find(({ path }) => path === secret.path);
+    const requirement = record?.requirements.find((one) => one.path === path);
     if (record === undefined || requirement === undefined) continue;
     const definition: ServiceDefinition = JSON.parse(record.definitionJson);
+    if (skippedOwners.has(definition.owner)) continue;
     const fields = listLostFields(requirement, definition);
     const reservedVariables = listNewReservedVariables(requirement, definition);
-    if (fields.length + reservedVariables.length === 0) continue;
-    brokenCount += 1;
-    // One more than is named, because the strongest objection may be among them.
-    if (readable.length <= namedOthersMax && mayRead(name, caller)) readable.push(name);
-    if (strongest?.isBlocking === true || checkedOwners.has(definition.owner)) continue;
-    checkedOwners.add(definition.owner);
-    const isBlocking = mayWrite(secret, definition.owner);
-    if (isBlocking || strongest === undefined) strongest = { name, fields, reservedVariables, isBlocking };
+    if (fields.length + reservedVariables.length > 0)
+      yield { name, owner: definition.owner, fields, reservedVariables };
   }
-  if (strongest === undefined) return undefined;
-  const { name, ...objection } = strongest;
-  const named = readable.filter((other) => other !== name).slice(0, namedOthersMax);
-  return { ...objection, service: describeService([name], caller), others: describeOthers(named, brokenCount - 1) };
 }
 
-function describeOthers(named: readonly string[], count: number): readonly string[] {
-  const phrases = named.map((name) => `service "${name}"`);
-  const rest = count - named.length;
-  return rest === 0 ? phrases : [...phrases, `${rest} other ${rest === 1 ? 'service' : 'services'}`];
+/** Stops after a few services, because each costs time in proportion to the secret's fields. */
+async function describeOthers(
+  services: AsyncIterable<BrokenService>,
+  caller: Caller | undefined,
+): Promise<readonly string[]> {
+  const named: string[] = [];
+  let hiddenCount = 0;
+  for await (const { name } of services) {
+    if (named.length + hiddenCount === describedOthersMax) return [...named, 'other services'];
+    if (mayRead(name, caller)) named.push(`service "${name}"`);
+    else hiddenCount += 1;
+  }
+  return hiddenCount === 0 ? named : [...named, `${hiddenCount} other ${hiddenCount === 1 ? 'service' : 'services'}`];
 }
 
 /** It compares names and not values, so that a refusal cannot confirm a guess of a stored value. */
