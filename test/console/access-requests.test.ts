@@ -95,3 +95,21 @@ test('emergency access starts at once, and awaits a review', async () => {
   await decide(ben.page, 'Approve');
   await waitForRow(ben.page, /Emergency, reviewed by ben/);
 });
+
+test("a reviewer's reason is kept when the request changes, and across navigation", async () => {
+  await decide(ann.page, 'End');
+  await ann.page.getByRole('dialog').waitFor({ state: 'detached' });
+  const body = { group: 'shop-production', reason: 'Down again', emergency: true };
+  const id = await ann.session.write('sys/access-requests', body, 'data.id');
+  const { page } = ben;
+  await page.getByRole('button', { name: "Deny ann's" }).click();
+  await page.getByLabel('Your reason').fill('It was not down');
+  await ann.session.write(`sys/access-requests/${id}/end`, {});
+  await page.locator('tr', { hasText: 'Down again' }).getByText('Ended', { exact: true }).waitFor();
+  expect(await page.getByRole('dialog').count()).toBe(1);
+  await page.goBack();
+  await press(page, 'Return to unfinished input');
+  expect(await page.getByLabel('Your reason').inputValue()).toBe('It was not down');
+  await press(page, 'Deny');
+  await waitForRow(page, /Down again .*Emergency, reviewed by ben/);
+});

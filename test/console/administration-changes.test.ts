@@ -154,6 +154,22 @@ browserTest("does not take a first configuration's empty fields for another pers
   });
 });
 
+browserTest("does not take a first configuration's defaults for another person's changes", async ({ page, node }) => {
+  await node.data('POST', 'sys/mounts/aws', { type: 'aws' });
+  await open(page, '#/engines/aws/config%2Froot');
+  await page.getByText('More settings').click();
+  await page.getByLabel('Max retries').fill('3');
+  await node.data('POST', 'aws/config/root', { sts_region: 'eu-west-1' });
+  await findButton(page, 'Save').click();
+  expect(await page.getByRole('alert').innerText()).toContain('has changed STS region. The form now has');
+  const rows = page.getByRole('region', { name: 'Conflict' }).locator('tbody tr');
+  expect(await rows.allInnerTexts()).toEqual([expect.stringContaining('sts_region')]);
+  await findButton(page, 'Save').click();
+  await expect
+    .poll(() => node.data('GET', 'aws/config/root'))
+    .toMatchObject({ sts_region: 'eu-west-1', max_retries: 3 });
+});
+
 browserTest("drops a conflict's message with the discarded input", async ({ page, node }) => {
   await open(page, '#/engines/kv2/-settings');
   await page.getByLabel('Description').fill('mine');

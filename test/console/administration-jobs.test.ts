@@ -348,7 +348,8 @@ for (const leavesPage of [false, true])
     await open(page, `#/engines/${mount}/config`);
     await page.getByLabel('Trust domain').fill('example.org');
     await page.getByLabel('Bundle refresh hint').fill('7m');
-    await node.data('POST', `${mount}/config`, { trust_domain: 'example.org', key_lifetime: '48h' });
+    const theirs = { trust_domain: 'example.org', key_lifetime: '48h', bundle_refresh_hint: '9m' };
+    await node.data('POST', `${mount}/config`, theirs);
     if (leavesPage) {
       await open(page, '#/access');
       await page.getByText('Token capabilities').waitFor();

@@ -2,7 +2,8 @@
 import { readFile } from 'node:fs/promises';
 import type { Locator, Page } from 'playwright-core';
 import { expect } from 'vitest';
-import { logOut } from './browser.ts';
+import { getAt } from '../support/get-at.ts';
+import { closeOnlyCopy, logOut } from './browser.ts';
 import { createCa, findButton, logInAs, open, setUpTwoUsers } from './two-users.ts';
 
 const browserTest = setUpTwoUsers(async (node) => {
@@ -123,6 +124,7 @@ const editors = [
   { hash: '#/engines/pki/roles/web', label: 'Allowed domains' },
   { hash: '#/engines/kv1/-settings', label: 'Description' },
   { hash: '#/services?new=yes', label: 'Name' },
+  { hash: '#/tools/unwrap', label: 'Wrapping token' },
 ];
 const typed = 'made-up-input';
 
@@ -195,4 +197,23 @@ browserTest('keeps restored input based on the state that its author saw', async
   await findButton(page, 'Save').click();
   await page.getByRole('alert').getByText('someone else has changed KEY').waitFor();
   expect(await node.data('GET', 'kv1/left')).toEqual({ A: '1', KEY: 'rotated' });
+});
+
+browserTest('keeps a wrapping token with its operation until the token is used', async ({ page, node }) => {
+  const { body } = await node.call('POST', 'sys/wrapping/wrap', {
+    body: { A: '1' },
+    headers: { 'x-vault-wrap-ttl': '5m' },
+  });
+  await open(page, '#/tools/unwrap');
+  await page.getByLabel('Wrapping token').fill(String(getAt(body, 'wrap_info.token')));
+  await findButton(page, 'Look up').click();
+  await page.getByText('Creation path').waitFor();
+  await page.getByLabel('Operation').selectOption('unwrap');
+  await open(page, '#/access');
+  await findButton(page, 'Return to unfinished input').click();
+  await findButton(page, 'Unwrap').click();
+  await closeOnlyCopy(page);
+  await open(page, '#/access');
+  await page.getByRole('heading', { level: 1, name: 'Access' }).waitFor();
+  expect(await findButton(page, 'Return to unfinished input').count()).toBe(0);
 });

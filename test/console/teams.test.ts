@@ -184,6 +184,44 @@ test('a person whose rights come from a team is not said to have no policy', asy
   expect(await uses.innerText()).not.toContain('no policy');
 });
 
+test('a lead who removes herself sees the result, although her login is deleted', async () => {
+  await hire(node.client, 'eva', { lead: true });
+  const { page } = await openPage();
+  await logInWithPassword(page, 'eva', password);
+  await press(page, 'Remove eva');
+  await page.getByRole('dialog', { name: 'Remove yourself from shop?' }).waitFor();
+  await press(page, 'Remove');
+  await page.getByRole('heading', { name: /^Log in to/ }).waitFor();
+  const result = await page.getByRole('status').first().innerText();
+  expect(result).toMatch(/^Removed eva from shop\. .*The login is deleted\./);
+  const [, path, id] = /lockstep read (\S+) id=(\S+)/.exec(result) ?? [];
+  expect(await node.client.status('GET', `${path}?id=${id}`)).toBe(200);
+});
+
+test('a lead who removes herself and keeps her login is no longer shown as a lead', async () => {
+  await hire(node.client, 'ida', { lead: true });
+  await node.client.write('sys/teams/depot', {});
+  await node.client.write('sys/teams/depot/people/add', { name: 'ida' });
+  const { page } = await openPage();
+  await logInWithPassword(page, 'ida', password);
+  await page.getByRole('link', { name: /^shop/ }).click();
+  await press(page, 'Remove ida');
+  await press(page, 'Remove');
+  await page.getByRole('dialog').getByText('lockstep read sys/teams/shop/people/exposures id=').waitFor();
+  await press(page, 'Done');
+  await page.getByText('You can see no team named shop').waitFor();
+});
+
+test('"Unused access" does not tell a member that there are none of the objects that she may not see', async () => {
+  await node.client.write('auth/approle/role/idle', {});
+  await hire(node.client, 'joe');
+  const { page } = await openPage();
+  await logInWithPassword(page, 'joe', password);
+  await follow(page, 'Teams');
+  await page.evaluate("location.hash = '#/access/unused'");
+  expect(await page.getByRole('region', { name: 'Login roles' }).innerText()).toContain('None that you may see.');
+});
+
 test('a derived policy and group are read-only', async () => {
   const { page } = await openPage();
   await logIn(page, node.rootToken);

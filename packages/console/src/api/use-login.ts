@@ -50,7 +50,10 @@ export function useLogin(isNodeReady: boolean, isOpenedByUser: boolean): readonl
   }, []);
   const end = useCallback(
     (reason = '') => {
-      setState({ kind: 'logged-out', reason });
+      // A request that is refused after the login has ended must not replace the reason.
+      setState((now) =>
+        now.kind === 'logged-out' && reason === expiredMessage ? now : { kind: 'logged-out', reason },
+      );
       if (!isInMemory) otherTabs.postMessage('logout');
     },
     [isInMemory],

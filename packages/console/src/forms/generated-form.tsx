@@ -22,7 +22,7 @@ import type { Field, FormSchema } from './schema.ts';
 import { type Precondition, type Seen, type SeenState, unknownState } from '../api/precondition.ts';
 import { FieldDiff } from '../components/field-diff.tsx';
 import { EditStatus } from './edit-status.tsx';
-import { mergeDraft } from './merge-draft.ts';
+import { mergeDraft, pickTheirValues } from './merge-draft.ts';
 import { type EditSource, useEdit } from './use-edit.ts';
 
 export interface FormValues {
@@ -179,7 +179,7 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
               title="Their changes"
               headings={['Before', 'Now']}
               before={pickReadableValues(form, before)}
-              after={pickReadableValues(form, after)}
+              after={pickTheirValues(form, before, after)}
               isPublic
             />
           )}

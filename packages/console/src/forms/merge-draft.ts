@@ -14,11 +14,7 @@ import type { Merged } from './use-edit.ts';
 
 /** Applies the input of a generated form to newer stored values. Maps and lists are merged entry by entry. */
 export function mergeDraft(form: FormSchema, base: JsonObject, draft: Draft, latest: JsonObject): Merged<Draft> {
-  // The read of a new configuration also has the fields that its author did not set.
-  const unset = isEmptyValue(base) ? form.fields.filter((field) => isDefault(field, latest[field.name])) : [];
-  const theirs = listChangedFields(pickReadableValues(form, base), pickReadableValues(form, latest)).filter(
-    (changed) => !unset.some(({ name }) => name === changed),
-  );
+  const theirs = listChangedFields(pickReadableValues(form, base), pickTheirValues(form, base, latest));
   const changes = collectChanges(form, base, draft);
   const input: { [name: string]: Input } = {};
   const conflicts: string[] = [];
@@ -37,9 +33,17 @@ export function mergeDraft(form: FormSchema, base: JsonObject, draft: Draft, lat
   return { input, theirs: theirs.map(formatLabel), conflicts };
 }
 
+/** Returns the values of `latest` to compare with `base`. Of a new configuration, these are the ones that were set. */
+export function pickTheirValues(form: FormSchema, base: JsonObject, latest: JsonObject): JsonObject {
+  if (!isEmptyValue(base)) return pickReadableValues(form, latest);
+  const fields = form.fields.filter((field) => !isDefault(field, latest[field.name]));
+  return pickReadableValues({ ...form, fields }, latest);
+}
+
 function isDefault(field: Field, value: unknown): boolean {
-  if (field.initial === undefined) return isEmptyValue(value);
-  return JSON.stringify(toInput(field, value)) === JSON.stringify(toInput(field, field.initial));
+  const initial = field.creationDefault ?? field.initial;
+  if (initial === undefined) return isEmptyValue(value);
+  return JSON.stringify(toInput(field, value)) === JSON.stringify(toInput(field, initial));
 }
 
 function mergeValue(

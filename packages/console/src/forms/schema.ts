@@ -22,6 +22,8 @@ export interface Field {
   readonly isOneWay: boolean;
   /** The default value, or undefined if the document does not state one. */
   readonly initial: unknown;
+  /** The value that the handler gives a new resource if the field is omitted, where it declares a fixed one. */
+  readonly creationDefault?: unknown;
   /** The allowed values, or an empty array. If `isOpen` is set, they are only suggestions. */
   readonly allowed: readonly string[];
   readonly isOpen: boolean;
@@ -210,6 +212,7 @@ function parseField(
     isMultiline: display['editType'] === 'textarea',
     isOneWay: schema['x-lockstep-immutable'] === 'once-true',
     initial: schema['default'],
+    creationDefault: asObject(schema['x-lockstep-default'])['value'],
     allowed: asStringArray(schema['enum']),
     responseName: asString(schema['x-lockstep-response-name']) || name,
     isOpen: schema['x-lockstep-open'] === true,

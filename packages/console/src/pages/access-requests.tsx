@@ -1,15 +1,17 @@
 import type { AccessRequestList, ReportedAccessRequest, RequestableGroup } from '@lockstep/reports/access-requests';
 import type { JSX } from 'preact';
-import { useRef, useState } from 'preact/hooks';
+import { useContext, useRef, useState } from 'preact/hooks';
 import type { Requester } from '../api/request.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
-import { ConfirmButton } from '../components/confirm-button.tsx';
+import { WarningContext } from '../api/use-warnings.ts';
+import { ConfirmDialog } from '../components/confirm-button.tsx';
 import { formatCount } from '../components/count.ts';
 import { ActionForm, Dialog, SelectField, TextField } from '../components/forms.tsx';
 import { QueryResult } from '../components/query-result.tsx';
 import { formatLocalTime } from '../components/time.tsx';
 import { type Columns, PagedTable } from '../reports/paged-list.tsx';
+import { useDraft } from '../forms/use-draft.ts';
 import { useFieldDraft } from '../forms/use-field-draft.ts';
 
 const path = 'sys/access-requests';
@@ -23,6 +25,7 @@ export function AccessRequestsPage(): JSX.Element {
   const latest = useRef<readonly RequestableGroup[]>(undefined);
   if (query.kind === 'loaded') latest.current = query.value.groups;
   const groups = latest.current ?? [];
+  const [columns, decisionDialog] = useRequestColumns(refresh);
   return (
     <>
       <header class="title">
@@ -42,7 +45,7 @@ export function AccessRequestsPage(): JSX.Element {
           <PagedTable
             title="Requests"
             source={{ items: requests, total }}
-            columns={buildRequestColumns(refresh)}
+            columns={columns}
             empty={
               groups.length === 0
                 ? 'Nothing awaits your approval, and no access rule lets you ask for a group.'
@@ -51,12 +54,44 @@ export function AccessRequestsPage(): JSX.Element {
           />
         )}
       </QueryResult>
+      {decisionDialog}
     </>
   );
 }
 
-export function buildRequestColumns(refresh: () => void): Columns<ReportedAccessRequest> {
-  return {
+interface Decision {
+  readonly item: ReportedAccessRequest;
+  readonly label: 'Approve' | 'Deny' | 'End';
+  /** The typed duration of an approval, or else the typed reason. */
+  readonly text: string;
+}
+
+/**
+ * Returns the columns of a table of requests, and the dialog that their buttons open. Render the dialog outside the
+ * table, because a refresh replaces a row that has changed.
+ */
+export function useRequestColumns(refresh: () => void): readonly [Columns<ReportedAccessRequest>, JSX.Element | null] {
+  const draft = useDraft<Decision>(`access decision ${location.hash}`);
+  const [decision, setDecision] = useState(draft.value);
+  const { clear } = useContext(WarningContext);
+  const choose = (chosen: Decision): void => {
+    // In the dialog, an earlier change's warning would seem to concern this request.
+    clear('changes');
+    setDecision(chosen);
+  };
+  const dialog =
+    decision === undefined ? null : (
+      <DecisionDialog
+        decision={decision}
+        onInput={(text) => draft.set(text === '' ? undefined : { ...decision, text })}
+        onClose={() => {
+          draft.set(undefined);
+          setDecision(undefined);
+          refresh();
+        }}
+      />
+    );
+  const columns: Columns<ReportedAccessRequest> = {
     Requester: (one) => (
       <>
         {one.requester.name}
@@ -72,8 +107,9 @@ export function buildRequestColumns(refresh: () => void): Columns<ReportedAccess
       </>
     ),
     Status: (one) => <RequestState {...one} />,
-    Actions: (one) => <Actions item={one} onDone={refresh} />,
+    Actions: (one) => <Actions item={one} onChoose={choose} />,
   };
+  return [columns, dialog];
 }
 
 export const isOpenRequest = (one: ReportedAccessRequest): boolean =>
@@ -122,46 +158,81 @@ function RequestState(item: ReportedAccessRequest): JSX.Element {
   );
 }
 
-function Actions({ item, onDone }: { readonly item: ReportedAccessRequest; readonly onDone: () => void }): JSX.Element {
+function describeAccess({ requester, emergency, group }: ReportedAccessRequest): string {
+  return `${requester.name}'s ${emergency ? 'emergency ' : ''}access to ${group}`;
+}
+
+function Actions({
+  item,
+  onChoose,
+}: {
+  readonly item: ReportedAccessRequest;
+  readonly onChoose: (decision: Decision) => void;
+}): JSX.Element {
+  const renderButton = (label: Decision['label']): JSX.Element => (
+    <button
+      type="button"
+      class="quiet"
+      aria-label={`${label} ${describeAccess(item)}`}
+      onClick={() => onChoose({ item, label, text: '' })}
+    >
+      {label}
+    </button>
+  );
+  return (
+    <span class="buttons spaced">
+      {item.can_approve ? renderButton('Approve') : null}
+      {item.can_approve ? renderButton('Deny') : null}
+      {item.can_end && !(item.can_approve && item.state === 'pending') ? renderButton('End') : null}
+    </span>
+  );
+}
+
+function describeEffect({ item, label }: Decision): string {
+  if (label === 'Approve')
+    return item.emergency
+      ? 'This completes the review, and does not extend the access.'
+      : `The access starts now, and lasts ${formatSeconds(item.ttl)}.`;
+  if (item.state === 'active') return 'The access ends now, with the credentials obtained with it.';
+  return label === 'End'
+    ? 'This withdraws the request. If it has just been approved, the access ends, with the credentials obtained with it.'
+    : '';
+}
+
+interface DecisionDialogProps {
+  readonly decision: Decision;
+  readonly onInput: (text: string) => void;
+  readonly onClose: () => void;
+}
+
+function DecisionDialog({ decision, onInput, onClose }: DecisionDialogProps): JSX.Element {
   const { request } = useSession();
-  const subject = `${item.requester.name}'s ${item.emergency ? 'emergency ' : ''}access to ${item.group}`;
-  const revocation = item.state === 'active' ? 'The access ends now, with the credentials obtained with it.' : '';
-  const approval = item.emergency
-    ? 'This completes the review, and does not extend the access.'
-    : `The access starts now, and lasts ${formatSeconds(item.ttl)}.`;
-  const ttlField = item.emergency ? null : <TextField name="ttl" label="Shorter duration" hint="Such as 30m" />;
-  const reasonField = <TextField name="reason" label="Your reason" hint="Optional. The requester sees it" />;
-  const renderButton = (label: 'Approve' | 'Deny' | 'End', effect: string): JSX.Element => (
-    <ConfirmButton
+  const { item, label, text } = decision;
+  const input = { name: label === 'Approve' ? 'ttl' : 'reason', value: text, onInput };
+  const ttlField = item.emergency ? null : <TextField {...input} label="Shorter duration" hint="Such as 30m" />;
+  const reasonField = <TextField {...input} label="Your reason" hint="Optional. The requester sees it" />;
+  return (
+    <ConfirmDialog
       label={label}
-      name={subject}
-      question={`${label} ${subject}?`}
+      question={`${label} ${describeAccess(item)}?`}
       isDangerous={label !== 'Approve'}
       fields={label === 'Approve' ? ttlField : reasonField}
       onConfirm={async (field) => {
-        const name = label === 'Approve' ? 'ttl' : 'reason';
-        const body = field(name).trim() === '' ? {} : { [name]: field(name).trim() };
+        const typed = field(input.name).trim();
         await request(`${path}/${encodeURIComponent(item.id)}/${label.toLowerCase()}`, {
           method: 'POST',
           precondition: { exempt: 'unique-id' },
-          body,
+          body: typed === '' ? {} : { [input.name]: typed },
         });
-        onDone();
       }}
+      onClose={onClose}
     >
-      {effect} The reason given is{' '}
+      {describeEffect(decision)} The reason given is{' '}
       <q>
         <bdi>{item.reason}</bdi>
       </q>
       .
-    </ConfirmButton>
-  );
-  return (
-    <span class="buttons spaced">
-      {item.can_approve ? renderButton('Approve', approval) : null}
-      {item.can_approve ? renderButton('Deny', revocation) : null}
-      {item.can_end && !(item.can_approve && item.state === 'pending') ? renderButton('End', revocation) : null}
-    </span>
+    </ConfirmDialog>
   );
 }
 

@@ -75,7 +75,7 @@ export function UnusedPage({ since = `${defaultUnusedDays}d` }: { readonly since
                 key={kind}
                 title={capitalize(pluralize(noun))}
                 source={select(({ unused }) => unused[kind])}
-                empty="None."
+                empty={report.is_restricted ? 'None that you may see.' : 'None.'}
                 columns={columns}
               />
             ))}

@@ -8,7 +8,7 @@ import { ConfirmDialog } from '../../components/confirm-button.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { AddPersonButton } from './add-person.tsx';
-import { RemovalDialog } from './removal.tsx';
+import { describeOwnRemoval, RemovalDialog } from './removal.tsx';
 import { NoItems } from '../../components/notices.tsx';
 import { unknownState } from '../../api/precondition.ts';
 
@@ -17,7 +17,7 @@ const kindNotes = { person: '', group: 'external group', invitation: 'invited' }
 
 /** Lists a team's people, and lets a lead add and remove them. */
 export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
-  const { request, permissions } = useSession();
+  const { request, permissions, self, namespace, end, refreshAccess } = useSession();
   const mayList = permissions.can(getPeoplePath(team.name, 'list'), 'read');
   const mayChange = permissions.can(getPeoplePath(team.name, 'remove'), 'update');
   const [query, refresh] = useQuery(
@@ -28,6 +28,17 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
   const state = query.kind === 'loaded' ? query.value.state : unknownState;
   const [leaving, setLeaving] = useState<TeamPerson>();
   const [removal, setRemoval] = useState<RemovedPerson>();
+  const isSelf = ({ id }: { readonly id: string }): boolean => id !== '' && id === self['entity_id'];
+  const remove = async (person: TeamPerson): Promise<void> => {
+    const removed = await removePerson(request, team.name, { value: person, state });
+    if (isSelf(removed) && removed.is_login_deleted) end(describeOwnRemoval(team.name, removed, namespace));
+    else setRemoval(removed);
+  };
+  const closeRemoval = (): void => {
+    setRemoval(undefined);
+    // The user may have left the team, herself or with an external group.
+    refreshAccess();
+  };
   const renderRemove = (person: TeamPerson): JSX.Element => (
     <button type="button" class="quiet" aria-label={`Remove ${person.name}`} onClick={() => setLeaving(person)}>
       Remove
@@ -68,8 +79,8 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
       {leaving === undefined ? null : (
         <ConfirmDialog
           label="Remove"
-          question={`Remove ${leaving.name} from ${team.name}?`}
-          onConfirm={async () => setRemoval(await removePerson(request, team.name, { value: leaving, state }))}
+          question={`Remove ${isSelf(leaving) ? 'yourself' : leaving.name} from ${team.name}?`}
+          onConfirm={() => remove(leaving)}
           onClose={() => {
             setLeaving(undefined);
             refresh();
@@ -80,9 +91,7 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
             : 'Access to the team ends now, with its database accounts and certificates. A login that only this team uses is deleted, which cannot be undone.'}
         </ConfirmDialog>
       )}
-      {removal === undefined ? null : (
-        <RemovalDialog team={team.name} removal={removal} onClose={() => setRemoval(undefined)} />
-      )}
+      {removal === undefined ? null : <RemovalDialog team={team.name} removal={removal} onClose={closeRemoval} />}
     </>
   );
 }

@@ -1,7 +1,9 @@
+import { words } from '@lockstep/contract/command-line';
 import type { TeamExposure, RemovedPerson } from '@lockstep/reports/team-people';
 import type { JSX } from 'preact';
+import { formatCommand } from '../../api/command-line.ts';
 import { useSession } from '../../api/session.ts';
-import { readExposures } from '../../api/teams.ts';
+import { getPeoplePath, readExposures } from '../../api/teams.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { formatCount } from '../../components/count.ts';
 import { Dialog } from '../../components/forms.tsx';
@@ -26,22 +28,12 @@ interface RemovalProps {
 
 /** Shows the outcome of a removal, and what to replace and review. */
 export function RemovalDialog({ team, removal, onClose }: RemovalProps): JSX.Element {
-  const { name, id, groups, ended_invitations: invitations } = removal;
-  const outcome = groups.length > 0 ? `Removed ${name} from ${team}` : `${name} is not listed in ${team}`;
+  const { id } = removal;
   return (
-    <Dialog title={id === '' ? `Withdrew the invitation of ${name}` : outcome} onClose={onClose}>
-      {removal.ended_requests > 0 ? (
-        <p>Ended {formatCount(removal.ended_requests, 'request')} for temporary access.</p>
-      ) : null}
-      {removal.revoked_leases > 0 ? <p>Revoking {formatCount(removal.revoked_leases, 'lease')}.</p> : null}
-      {removal.revoked_certificates > 0 ? (
-        <p>Revoked {formatCount(removal.revoked_certificates, 'certificate')}.</p>
-      ) : null}
-      {removal.may_have_more_certificates ? (
-        <p>There may be more certificates. The cluster is revoking any that it finds.</p>
-      ) : null}
-      {removal.is_login_deleted ? <p>The login is deleted.</p> : null}
-      {id !== '' && invitations.length > 0 ? <p>The invitations of {invitations.join(', ')} have ended.</p> : null}
+    <Dialog title={describeOutcome(team, removal)} onClose={onClose}>
+      {listEffects(removal).map((effect) => (
+        <p key={effect}>{effect}</p>
+      ))}
       {id === '' ? null : <Exposures team={team} id={id} />}
       <button type="button" onClick={onClose}>
         Done
@@ -50,8 +42,37 @@ export function RemovalDialog({ team, removal, onClose }: RemovalProps): JSX.Ele
   );
 }
 
+/** Returns the outcome as text, for a lead who has deleted her own login and so cannot see the dialog. */
+export function describeOwnRemoval(team: string, removal: RemovedPerson, namespace: string): string {
+  const exposures = describeExposuresCommand(team, removal.id, namespace);
+  return [`${describeOutcome(team, removal)}.`, ...listEffects(removal), exposures].join(' ');
+}
+
+function describeOutcome(team: string, { name, id, groups }: RemovedPerson): string {
+  if (id === '') return `Withdrew the invitation of ${name}`;
+  return groups.length > 0 ? `Removed ${name} from ${team}` : `${name} is not listed in ${team}`;
+}
+
+function listEffects(removal: RemovedPerson): readonly string[] {
+  const { id, ended_requests: requests, ended_invitations: invitations } = removal;
+  const { revoked_leases: leases, revoked_certificates: certificates } = removal;
+  return [
+    requests > 0 && `Ended ${formatCount(requests, 'request')} for temporary access.`,
+    leases > 0 && `Revoking ${formatCount(leases, 'lease')}.`,
+    certificates > 0 && `Revoked ${formatCount(certificates, 'certificate')}.`,
+    removal.may_have_more_certificates && 'There may be more certificates. The cluster is revoking any that it finds.',
+    removal.is_login_deleted && 'The login is deleted.',
+    id !== '' && invitations.length > 0 && `The invitations of ${invitations.join(', ')} have ended.`,
+  ].filter((effect) => effect !== false);
+}
+
+function describeExposuresCommand(team: string, id: string, namespace: string): string {
+  const command = formatCommand('read', namespace, words`${getPeoplePath(team, 'exposures')} id=${id}`);
+  return `To see what to replace and review, a lead of the team runs: ${command}`;
+}
+
 function Exposures({ team, id }: { readonly team: string; readonly id: string }): JSX.Element {
-  const { request } = useSession();
+  const { request, namespace } = useSession();
   const [query, refresh] = useQuery(id, (signal) => readExposures(request, team, id, signal));
   const renderList = (title: string, items: readonly TeamExposure[]): JSX.Element => (
     <PagedTable title={title} source={{ items, total: items.length }} columns={columns} empty="Nothing was found." />
@@ -67,6 +88,9 @@ function Exposures({ team, id }: { readonly team: string; readonly id: string })
           </>
         )}
       </QueryResult>
+      {query.kind === 'failed' && query.error.status === 403 ? (
+        <p>{describeExposuresCommand(team, id, namespace)}</p>
+      ) : null}
       {query.kind === 'failed' ? (
         <button type="button" class="quiet" onClick={refresh}>
           Read the lists again

@@ -5,7 +5,7 @@ import type { ListedTeam } from '../../api/teams.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { QueryResult } from '../../components/query-result.tsx';
 import { PagedTable } from '../../reports/paged-list.tsx';
-import { buildRequestColumns, isOpenRequest, listAccessRequests } from '../access-requests.tsx';
+import { isOpenRequest, listAccessRequests, useRequestColumns } from '../access-requests.tsx';
 import { KeyGrid } from '../environments/key-grid.tsx';
 import { listEnvironment } from '../environments/read-keys.ts';
 import { EnvironmentCards } from './environment-cards.tsx';
@@ -25,6 +25,7 @@ export function TeamPage({ team }: { readonly team: ListedTeam }): JSX.Element {
   const list = query.kind === 'loaded' ? query.value : undefined;
   const open = list?.requests.filter(isOpenRequest) ?? [];
   const items = open.filter(({ group }) => groups.includes(group));
+  const [columns, decisionDialog] = useRequestColumns(refresh);
   return (
     <>
       <header class="title">
@@ -37,11 +38,12 @@ export function TeamPage({ team }: { readonly team: ListedTeam }): JSX.Element {
           <PagedTable
             title="Open requests"
             source={{ items, total: items.length }}
-            columns={buildRequestColumns(refresh)}
+            columns={columns}
             empty={team.role === 'lead' ? 'No open request was found.' : 'No open request is visible to you.'}
           />
         )}
       </QueryResult>
+      {decisionDialog}
       {/* Open requests come first, so a page with a closed one has them all. */}
       {list !== undefined && open.length === list.requests.length && list.total > open.length ? (
         <p class="muted">Only the first {open.length} requests of all teams were searched.</p>

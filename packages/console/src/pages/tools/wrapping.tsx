@@ -65,7 +65,9 @@ const operations = [
 /** Looks up, unwraps or rewraps a wrapping token. */
 export function UnwrapTool(): JSX.Element {
   const { request } = useSession();
-  const [operation, setOperation] = useState('lookup');
+  const draft = useFieldDraft('unwrap');
+  const selection = draft.choice('operation', 'lookup');
+  const operation = selection.value;
   const [result, setResult] = useState<{ readonly operation: string; readonly data: JsonObject }>();
   const submit = async (field: (name: string) => string): Promise<JSX.Element | null> => {
     const body = { token: field('token').trim() };
@@ -75,6 +77,7 @@ export function UnwrapTool(): JSX.Element {
       body,
     });
     if (operation === 'lookup') return <WrappingFields data={data} />;
+    draft.release();
     setResult({ operation, data: { ...data, ...auth, ...wrapInfo } });
     return null;
   };
@@ -86,8 +89,8 @@ export function UnwrapTool(): JSX.Element {
         submitLabel={asString(operations.find(({ value }) => value === operation)?.label)}
         onAsk={submit}
       >
-        <TextField name="token" label="Wrapping token" type="password" isMono required />
-        <SelectField name="operation" label="Operation" choices={operations} onChange={setOperation} />
+        <TextField name="token" label="Wrapping token" type="password" isMono required {...draft.text('token')} />
+        <SelectField name="operation" label="Operation" choices={operations} {...selection} />
       </QuestionForm>
       {result === undefined ? null : (
         <OnlyCopyDialog
