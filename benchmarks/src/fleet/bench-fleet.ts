@@ -11,7 +11,7 @@ import type { Benchmark, WriteLine } from '../benchmark.ts';
 import { findServerProgram } from '../cost/bench-cost.ts';
 import type { PlannedHost } from './agent-process.ts';
 import { configureDatabase } from './configure-database.ts';
-import { limitCpu } from './cpu-limit.ts';
+import { limitCpu } from '../control-groups.ts';
 import { servicesPerGroup } from './enroll-hosts.ts';
 import type { AgentLogin } from './enrolled-agent.ts';
 import { openEnrollment, startEnrolledCluster } from './enrolled-cluster.ts';

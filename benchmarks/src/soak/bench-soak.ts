@@ -10,6 +10,7 @@ import { describeTarget } from '@lockstep/test/support/targets/start-lockstep';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { pause } from '@lockstep/test/support/wait';
 import type { Benchmark, WriteLine } from '../benchmark.ts';
+import { startWithMemoryLimit } from '../control-groups.ts';
 import { configureDatabase } from '../fleet/configure-database.ts';
 import { prepareTeam } from '../fleet/enroll-hosts.ts';
 import { setUpExpiringCredentials } from '../scale/expiring-credentials.ts';
@@ -21,6 +22,7 @@ interface SoakOptions {
   readonly minutes: number;
   readonly roundsPerMinute: number;
   readonly perSecond: number;
+  readonly nodeMebibytes: number | undefined;
   readonly snapshotFolder: string | undefined;
 }
 
@@ -41,15 +43,17 @@ export const soakBenchmark: Benchmark = {
     --minutes 60      duration
     --rate 350        requests a second. At 200, the Raft log needs more than half an hour to reach its retained size
     --rounds 3        rounds in each minute
+    --node-memory MIB limit the memory of each node, as a container does (needs root)
     --snapshots DIR   let SIGURG make a node write a heap snapshot to DIR
 `,
-  options: ['minutes', 'rate', 'rounds', 'snapshots'],
+  options: ['minutes', 'rate', 'rounds', 'node-memory', 'snapshots'],
   run: (args, report, print) =>
     benchSoak(
       {
         minutes: args.count('minutes', 60, 24 * 60),
         roundsPerMinute: args.count('rounds', 3, 60),
         perSecond: args.count('rate', 350, 100_000),
+        nodeMebibytes: args.has('node-memory') ? args.count('node-memory', 0, 2 ** 20) : undefined,
         snapshotFolder: args.has('snapshots') ? resolve(args.text('snapshots', '')) : undefined,
       },
       report,
@@ -58,7 +62,7 @@ export const soakBenchmark: Benchmark = {
 };
 
 async function benchSoak(options: SoakOptions, report: WriteLine, print: WriteLine): Promise<object> {
-  const { minutes, roundsPerMinute, perSecond, snapshotFolder } = options;
+  const { minutes, roundsPerMinute, perSecond, nodeMebibytes, snapshotFolder } = options;
   await using resources = new AsyncDisposableStack();
   const folder = createTemporaryFolder('lockstep-soak-').path;
   const nodeArguments = [
@@ -70,6 +74,12 @@ async function benchSoak(options: SoakOptions, report: WriteLine, print: WriteLi
   );
   for (const node of cluster.nodes) mkdirSync(join(node.folder, 'audit'));
   await cluster.start();
+  if (nodeMebibytes !== undefined) {
+    for (const node of cluster.nodes) {
+      await node.stop();
+      resources.use(await startWithMemoryLimit(node.name, nodeMebibytes, () => node.start()));
+    }
+  }
   report(`the nodes' process IDs are ${cluster.nodes.map((node) => node.process.pid).join(', ')}`);
 
   const root = resources.adopt(openFailoverClient(cluster, cluster.nodes, 'http'), (one) => one.close());
@@ -102,6 +112,7 @@ async function benchSoak(options: SoakOptions, report: WriteLine, print: WriteLi
     minutes,
     offered_per_second: perSecond,
     rounds_per_minute: roundsPerMinute,
+    node_memory_mib: nodeMebibytes,
     machine: describeMachine(),
     failures: clients.refusals.toJson(),
     samples,
