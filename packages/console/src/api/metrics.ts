@@ -3,6 +3,9 @@ import type { Session } from './session.ts';
 
 /** One sample of a node's metrics. Counters are cumulative since the node started. */
 export interface MetricsSample {
+  readonly nodeName: string;
+  /** The Unix time at which the node's process started. */
+  readonly startedSeconds: number;
   readonly atMs: number;
   readonly requests: number;
   readonly requestSeconds: number;
@@ -18,6 +21,8 @@ export async function fetchMetrics(session: Session, signal: AbortSignal): Promi
   const sum = (name: string, part: 'Value' | 'Count' | 'Sum'): number =>
     rows.filter((row) => asString(row['Name']) === name).reduce((total, row) => total + asNumber(row[part]), 0);
   return {
+    nodeName: asString(data['NodeName']),
+    startedSeconds: sum('process_start_time_seconds', 'Value'),
     atMs: Date.now(),
     requests: sum('lockstep_request_seconds', 'Count'),
     requestSeconds: sum('lockstep_request_seconds', 'Sum'),
@@ -36,11 +41,11 @@ export interface NodeRates {
   readonly processorPercent: number;
 }
 
-/** Computes rates between two samples. Returns undefined if the node restarted in between. */
+/** Computes rates between two samples of one node. Returns undefined if the node restarted in between. */
 export function computeRates(before: MetricsSample, after: MetricsSample): NodeRates | undefined {
   const seconds = (after.atMs - before.atMs) / 1000;
   const requests = after.requests - before.requests;
-  if (seconds <= 0 || requests < 0) return undefined;
+  if (seconds <= 0 || requests < 0 || after.startedSeconds !== before.startedSeconds) return undefined;
   return {
     atMs: after.atMs,
     requestsPerSecond: requests / seconds,

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useId, useState } from 'preact/hooks';
 import { type MetricsSample, fetchMetrics, computeRates, type NodeRates as Rate } from '../api/metrics.ts';
 import { useSession } from '../api/session.ts';
 import type { ApiError } from '../api/request.ts';
@@ -8,22 +8,27 @@ import { Chart } from '../components/chart.tsx';
 import { ApiErrorNotice } from '../components/notices.tsx';
 
 const pollIntervalMs = 2_000;
-/** Number of samples retained: ten minutes at the poll interval. */
+/** Number of samples retained for each node: at least ten minutes at the poll interval. */
 const samplesMax = 300;
 
-/** Live charts of the serving node's metrics since the page was opened. */
+/** Live charts of the metrics since the page was opened. Behind a load balancer, each node that answers has its own. */
 export function NodeMetricsCharts(): JSX.Element {
   const session = useSession();
-  const [rates, setRates] = useState<readonly Rate[]>([]);
+  const [ratesByNode, setRatesByNode] = useState<ReadonlyMap<string, readonly Rate[]>>(new Map());
   const [loadError, setLoadError] = useState<ApiError>();
   useEffect(() => {
     const controller = new AbortController();
-    let before: MetricsSample | undefined;
+    const latestByNode = new Map<string, MetricsSample>();
     const sample = async (): Promise<void> => {
       const after = await fetchMetrics(session, controller.signal);
+      const { nodeName } = after;
+      const before = latestByNode.get(nodeName);
+      latestByNode.set(nodeName, after);
       const rate = before && computeRates(before, after);
-      if (rate !== undefined) setRates((all) => [...all.slice(1 - samplesMax), rate]);
-      before = after;
+      setRatesByNode((all) => {
+        const earlier = all.get(nodeName) ?? [];
+        return new Map(all).set(nodeName, rate === undefined ? earlier : [...earlier.slice(1 - samplesMax), rate]);
+      });
       setLoadError(undefined);
     };
     const scheduleNext = (): void => {
@@ -42,12 +47,26 @@ export function NodeMetricsCharts(): JSX.Element {
     poll();
     return () => controller.abort();
   }, []);
-  const times = rates.map(({ atMs }) => atMs / 1000);
   return (
     <section>
       <h2>Node metrics</h2>
       {loadError === undefined ? null : <ApiErrorNotice error={loadError} resource="this node's metrics" />}
-      <div class="charts" hidden={loadError?.status === 403}>
+      {loadError?.status === 403
+        ? null
+        : [...ratesByNode].map(([name, rates]) => <NodeCharts key={name} name={name} rates={rates} />)}
+    </section>
+  );
+}
+
+function NodeCharts({ name, rates }: { readonly name: string; readonly rates: readonly Rate[] }): JSX.Element {
+  const id = useId();
+  const times = rates.map(({ atMs }) => atMs / 1000);
+  const latest = rates.at(-1);
+  return (
+    <section aria-labelledby={id}>
+      <h3 id={id}>{name || 'A node that does not report its name'}</h3>
+      {latest === undefined ? null : <small>Last sample at {new Date(latest.atMs).toLocaleTimeString()}</small>}
+      <div class="charts">
         <Chart title="Requests per second" times={times} values={rates.map((rate) => rate.requestsPerSecond)} />
         <Chart title="Mean latency (ms)" times={times} values={rates.map((rate) => rate.millisecondsPerRequest)} />
         <Chart title="Log entries per second" times={times} values={rates.map((rate) => rate.commitsPerSecond)} />

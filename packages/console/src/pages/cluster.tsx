@@ -121,8 +121,12 @@ function Members({ members }: { readonly members: readonly JsonObject[] }): JSX.
 }
 
 function renderMemberState(member: JsonObject): JSX.Element {
-  if (member['is_reachable'] !== true)
-    return <em class="gone">unreachable for {Math.round(asNumber(member['last_contact_ms']) / 1000)} s</em>;
+  if (member['is_reachable'] !== true) {
+    // Null if the current leader has had no contact with the member.
+    const silentMs = member['last_contact_ms'];
+    const duration = typeof silentMs === 'number' ? ` for ${Math.round(silentMs / 1000)} s` : '';
+    return <em class="gone">unreachable{duration}</em>;
+  }
   const behind = asNumber(member['entries_behind']);
   const reason = asString(member['unhealthy_reason']);
   if (reason !== '') return <em class="gone">{reason}</em>;

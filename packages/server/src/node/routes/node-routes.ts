@@ -194,7 +194,14 @@ function getLeaderStatus(node: NodeContext): JsonObject {
   };
 }
 
-async function handleMetrics({ metrics: { registry }, wallMs }: NodeContext, format: string): Promise<NodeReply> {
-  if (format === 'json') return { kind: 'flat', status: 200, body: await formatMetricsJson(registry, wallMs()) };
+async function handleMetrics(
+  { metrics: { registry }, wallMs, config }: NodeContext,
+  format: string,
+): Promise<NodeReply> {
+  if (format === 'json') {
+    // Behind a load balancer, the client cannot otherwise tell whose counters it has read.
+    const body = { ...(await formatMetricsJson(registry, wallMs())), NodeName: config.node.name };
+    return { kind: 'flat', status: 200, body };
+  }
   return { raw: { contentType: registry.contentType, body: Buffer.from(await registry.metrics()) } };
 }
