@@ -3,7 +3,7 @@ import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { TestCluster } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { getAt } from '../support/get-at.ts';
 import { computePasscode } from '../support/login-mfa.fixture.ts';
 import {
@@ -16,6 +16,7 @@ import {
   openBrowser,
   type ConsolePage,
   openConsolePage,
+  openSeparateConsolePage,
 } from './browser.ts';
 
 // Tests the console's initialization, unseal, OIDC login and MFA screens.
@@ -113,6 +114,58 @@ browserTest('logs in with OIDC in a popup window', async (page) => {
   await page.reload();
   await page.getByText('oidc-ann').waitFor();
   await logOut(page);
+});
+
+/** Opens the OIDC login in a new browser profile. */
+async function openOidcLogin(initScript = ''): Promise<Page> {
+  const context = await browser.newContext({ ignoreHTTPSErrors: true });
+  onTestFinished(() => context.close());
+  context.setDefaultTimeout(15_000);
+  await context.addInitScript(initScript);
+  const { page } = await openConsolePage(context, node.http);
+  await chooseUnlistedMethod(page, 'OIDC');
+  return page;
+}
+
+browserTest('logs in with OIDC where the browser has no randomUUID, as on plain HTTP', async () => {
+  const page = await openOidcLogin('delete Crypto.prototype.randomUUID');
+  await page.getByRole('button', { name: 'Log in', exact: true }).click();
+  await page.getByText('oidc-ann').waitFor();
+});
+
+browserTest('waits for an OIDC provider whose opener policy detaches the popup, until a new attempt', async () => {
+  const page = await openOidcLogin();
+  const headers = { 'Cross-Origin-Opener-Policy': 'same-origin', 'Content-Type': 'text/html' };
+  const logInButton = page.getByRole('button', { name: 'Log in', exact: true });
+  const startAttempt = async (): Promise<Page> => {
+    await page
+      .context()
+      .route(`${provider?.url}/**`, (route) => route.fulfill({ headers, body: 'Who?' }), { times: 1 });
+    const opened = page.context().waitForEvent('page');
+    await logInButton.click();
+    const popup = await opened;
+    await popup.getByText('Who?').waitFor();
+    await logInButton.waitFor();
+    return popup;
+  };
+  const callbacks: string[] = [];
+  page.on('request', (request) => {
+    if (request.url().includes('/oidc/callback')) callbacks.push(request.url());
+  });
+
+  const first = await startAttempt();
+  const second = await startAttempt();
+  expect(await page.getByRole('alert').allTextContents()).toEqual([]);
+  await page.evaluate(`void (window.answered = new Promise((resolve) => {
+    window.channel = new BroadcastChannel('lockstep-login');
+    channel.onmessage = () => resolve();
+  }))`);
+  await first.evaluate('void setTimeout(() => location.reload())');
+  await page.evaluate('answered');
+  const state = new URL(second.url()).searchParams.get('state');
+  await second.evaluate('void setTimeout(() => location.reload())');
+  await page.getByText('oidc-ann').waitFor();
+  expect(callbacks.map((url) => new URL(url).searchParams.get('state'))).toEqual([state]);
 });
 
 browserTest('sends a password to the namespace of a link only after the user chooses it', async (page) => {
@@ -274,6 +327,25 @@ browserTest('changes a password only with the current one and a one-time code', 
   await page.getByText('userpass-ida').waitFor();
   await page.getByLabel('Current password').waitFor();
   await page.goto(`${node.http}/ui/`);
+});
+
+browserTest('offers the login if the one-time code is cancelled after an invitation', async () => {
+  const { page } = await openSeparateConsolePage(browser, node.http);
+  onTestFinished(() => page.context().close());
+  page.setDefaultTimeout(10_000);
+  const { secret } = await node.data('POST', 'sys/users/ivo/invite', {});
+  const requirement = { mfa_request_id: 'id', mfa_constraints: { all: { any: [{ id: 'totp' }] } } };
+  await page.route('**/login/ivo', (route) => route.fulfill({ json: { auth: { mfa_requirement: requirement } } }), {
+    times: 1,
+  });
+  const invitation = Buffer.from(JSON.stringify({ u: 'ivo', w: secret })).toString('base64url');
+  await page.goto(`${node.http}/ui/#/invitation/lockstep-user-1.${invitation}`);
+  await submitNewPassword(page, 'first password');
+  await page.getByLabel('One-time code').waitFor();
+  await page.getByRole('button', { name: 'Cancel' }).click();
+  await page.getByText('The password of ivo is set').waitFor();
+  await logInWithPassword(page, 'ivo', 'first password');
+  await page.getByText('userpass-ivo').waitFor();
 });
 
 async function submitNewPassword(page: Page, password: string, repeated = password): Promise<void> {

@@ -17,6 +17,7 @@ import {
   openConsolePage,
   openSeparateConsolePage,
 } from './browser.ts';
+import { findButton, holdRequest, open } from './two-users.ts';
 
 const executable = findChromium();
 let node: TestNode;
@@ -159,6 +160,16 @@ describe('a narrow policy', () => {
   });
 });
 
+browserTest('says that nothing was copied where the browser has no clipboard API', async (page) => {
+  page.setDefaultTimeout(10_000);
+  await page.addInitScript('delete Navigator.prototype.clipboard');
+  await page.reload();
+  await logInWithPassword(page, 'ada', 'pw');
+  await follow(page, 'secret/web/db');
+  await findButton(page, 'Copy password').click();
+  await findButton(page, 'Not copied password').waitFor();
+});
+
 describe('session', () => {
   browserTest('is hidden from scripts, and is shared by all tabs until logout', async (page) => {
     const loginResponse = page.waitForResponse('**/login/ada');
@@ -178,6 +189,53 @@ describe('session', () => {
     await page.reload();
     await logInWithPassword(page, 'bob', 'pw');
     await waitForUser(tab, 'bob');
+  });
+
+  browserTest("keeps an only copy at the same user's login in another tab, and at no other", async (page) => {
+    page.context().setDefaultTimeout(10_000);
+    await write('sys/policies/acl/locker', { policy: 'path "sys/namespaces/*" { capabilities = ["read", "update"] }' });
+    await write('sys/namespaces/lab');
+    await write('auth/userpass/users/kim', { password: 'pw', token_policies: 'locker' });
+    await logInWithPassword(page, 'kim', 'pw');
+    await waitForUser(page, 'kim');
+    await open(page, '#/namespaces/lab');
+    await findButton(page, 'Lock').click();
+    await findButton(page.getByRole('dialog'), 'Lock').click();
+    await findButton(page, 'Show the unlock key').click();
+    const key = page.getByText(await page.locator('dialog .value').innerText());
+    const logInElsewhere = async (name: string): Promise<void> => {
+      const tab = await page.context().newPage();
+      // The tab shows the login page, and the cookie stays valid until the login replaces it.
+      await tab.route('**/lookup-self', (route) => route.fulfill({ status: 403, json: {} }), { times: 1 });
+      await tab.goto(`${node.http}/ui/`);
+      const release = await holdRequest(page, 'auth/token/lookup-self', () => logInWithPassword(tab, name, 'pw'));
+      expect(await key.isVisible()).toBe(false);
+      release();
+      await waitForUser(page, name);
+      await tab.close();
+    };
+
+    await logInElsewhere('kim');
+    expect(await key.isVisible()).toBe(true);
+    await logInElsewhere('bob');
+    expect(await key.count()).toBe(0);
+  });
+
+  browserTest('says so if a logout does not revoke a token that is kept in memory', async (page) => {
+    page.setDefaultTimeout(10_000);
+    const logInWithoutCookie = async (): Promise<void> => {
+      const { auth } = await write('auth/token/create', { policies: ['web'], num_uses: 1000 });
+      await logIn(page, auth.client_token);
+      await page.getByText('A reload ends this login').waitFor();
+    };
+    const warning = page.getByText('your token may not be revoked');
+    await logInWithoutCookie();
+    await logOut(page);
+    expect(await warning.count()).toBe(0);
+    await logInWithoutCookie();
+    await page.route('**/revoke-self', (route) => route.abort());
+    await logOut(page);
+    await warning.waitFor();
   });
 
   browserTest('keeps a pasted token across a reload', async (page) => {

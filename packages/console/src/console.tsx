@@ -7,7 +7,7 @@ import { type Login, lookUpOwnToken } from './api/login.ts';
 import { isWithinNamespace, normalizeNamespace } from './api/namespace-path.ts';
 import { unrestricted } from './api/permissions.ts';
 import { type Session, SessionContext } from './api/session.ts';
-import { expiredMessage, useLogin } from './api/use-login.ts';
+import { expiredMessage, getMountedLogin, useLogin } from './api/use-login.ts';
 import { useQuery } from './api/use-query.ts';
 import { Layout } from './layout.tsx';
 import { AuthorizePage } from './pages/authorize.tsx';
@@ -37,16 +37,14 @@ export function Console(): JSX.Element {
 
   const [authorization] = useState(() => parseAuthorizationRequest(new URL(location.href)));
   const [state, { start, update, end }] = useLogin(isNodeReady, authorization === undefined);
-  const drafts = useDraftStore(state.kind === 'logged-in' ? state.login : undefined);
+  const mountedLogin = getMountedLogin(state);
+  const drafts = useDraftStore(mountedLogin);
   const [invitation, discardInvitation] = useInvitation();
   const [handover, discardHandover] = useHandover();
   const selected = useSelectedNamespace();
   const session = useMemo(
-    () =>
-      state.kind === 'logged-in'
-        ? createSession(state.login, selected, { setWaiting, replace: start, end })
-        : undefined,
-    [state, selected, start, end],
+    () => mountedLogin && createSession(mountedLogin, selected, { setWaiting, replace: start, end }),
+    [mountedLogin, selected, start, end],
   );
 
   if (data === undefined && status.kind === 'failed')
@@ -87,7 +85,10 @@ export function Console(): JSX.Element {
   return (
     <SessionContext.Provider value={session}>
       <DraftContext.Provider value={drafts}>
-        <Layout isWaiting={isWaiting} onTokenRenewed={update} />
+        {state.kind === 'resuming' ? <p class="connecting">Connecting …</p> : null}
+        <div hidden={state.kind === 'resuming'}>
+          <Layout isWaiting={isWaiting} onTokenRenewed={update} />
+        </div>
       </DraftContext.Provider>
     </SessionContext.Provider>
   );

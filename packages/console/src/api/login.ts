@@ -1,6 +1,7 @@
 // Starts, resumes and ends a login. It is kept in a cookie that scripts cannot read, or else in the page's memory.
-import { asString, asStringArray, type JsonObject } from './fields.ts';
+import { asObject, asString, asStringArray, type JsonObject } from './fields.ts';
 import { ApiError, type ApiResponse, callApi, type Credentials, encodePath, hasStatus } from './request.ts';
+import { toApiError } from './use-query.ts';
 
 export interface Login {
   /** Has a token only if the login is kept in memory. */
@@ -19,12 +20,25 @@ const cookie: Credentials = { consoleMode: 'session' };
 /** Thrown if the token was replaced by a cookie that did not come back. */
 export class CookieLostError extends Error {
   constructor() {
-    super('Your browser or a proxy dropped the session cookie. Log in again; that login lasts until you reload.');
+    super('Your browser or a proxy dropped the session cookie. Try again; that login lasts until you reload.');
   }
 }
 
 export function usesCookie({ credentials }: Login): boolean {
   return credentials.token === undefined;
+}
+
+/** Returns a value that is equal for two logins only if they are known to be one person's. */
+export function identifyOwner({ self, credentials }: Login): unknown {
+  const entity = asString(self['entity_id']);
+  const isCreated = asString(self['path']).startsWith('auth/token/');
+  // `lockstep console` records the display name of its parent's login, or else a hash of its parent's accessor.
+  const consoleOwner = isCreated ? asString(asObject(self['meta'])['console_owner']) : '';
+  if (consoleOwner !== '') return `${entity} ${consoleOwner}`;
+  // A token that someone creates for a colleague inherits the creator's entity.
+  const id = (isCreated ? '' : entity) || asString(self['accessor']);
+  if (id === '') return credentials.token === undefined ? self : credentials;
+  return `${id} ${asString(self['display_name'])}`;
 }
 
 /**
@@ -107,15 +121,19 @@ export async function logOut(login: Login, tokenNamespace: string): Promise<stri
       body: {},
       namespace: tokenNamespace,
     } as const;
-    if (!asStringArray(login.self['policies']).includes('root') || login.self['display_name'] === 'token-console')
-      await callApi('auth/token/revoke-self', options).catch(() => undefined);
-    return '';
+    if (asStringArray(login.self['policies']).includes('root') && login.self['display_name'] !== 'token-console')
+      return '';
+    return await callApi('auth/token/revoke-self', options).then(() => '', describeFailedRevocation);
   }
   try {
     await callApi(sessionPath, { ...cookie, method: 'DELETE', precondition: { exempt: 'login' } });
     return '';
   } catch (error) {
     if (!(error instanceof ApiError) || error.code === undefined) throw error;
-    return `You are logged out of this browser, but your token may not be revoked: ${error.message}`;
+    return describeFailedRevocation(error);
   }
+}
+
+function describeFailedRevocation(error: unknown): string {
+  return `You are logged out of this browser, but your token may not be revoked: ${toApiError(error).message}`;
 }

@@ -4,36 +4,50 @@ import type { LoginResponse } from './login.ts';
 
 const channelName = 'lockstep-login';
 const waitMs = 5 * 60_000;
-const closedSecondsMax = 3;
+const closedPollIntervalMs = 500;
+
+export interface OidcAttempt {
+  /** Cancels the attempt. */
+  readonly signal: AbortSignal;
+  /**
+   * Called once if the popup appears to be closed. The attempt continues, because a popup also appears closed while it
+   * shows a page with a `Cross-Origin-Opener-Policy`.
+   */
+  readonly onPopupClosed: () => void;
+}
 
 /** Runs the OIDC login in a popup. Only the calling window receives the token. */
 export async function loginWithOidc(
   { namespace = '', consoleMode }: RequestOptions,
   mount: string,
   role: string,
+  attempt: OidcAttempt,
 ): Promise<LoginResponse> {
   // Open the window before the first await, or the popup blocker rejects it.
   const popup = open('about:blank', 'lockstep-login', 'popup,width=520,height=680');
   if (popup === null) throw new Error('the login window was blocked; allow pop-ups for this page');
   try {
-    const nonce = crypto.randomUUID();
+    const { signal } = attempt;
+    // `randomUUID` exists only on HTTPS and loopback.
+    const nonce = crypto.getRandomValues(new Uint32Array(4)).join('-');
     const redirect = buildRedirectUri(nodeUrl, namespace, mount);
     const authUrlResponse = await callApi(`auth/${mount}/oidc/auth_url`, {
       method: 'POST',
       precondition: { exempt: 'login' },
       namespace,
       body: { role, redirect_uri: redirect, client_nonce: nonce },
+      signal,
     });
     const address = asString(authUrlResponse.data['auth_url']);
     if (address === '') throw new Error(`${redirect} is not allowed by the role, or the role is unknown`);
     if (!/^https?:/i.test(address)) throw new Error("the provider's authorization URL must use HTTP or HTTPS");
-    const callback = waitForCallback(popup, redirect, new URL(address).searchParams.get('state') ?? '');
+    const callback = waitForCallback(popup, redirect, new URL(address).searchParams.get('state') ?? '', attempt);
     // Prevent the provider's page from navigating this window.
     popup.opener = null;
     popup.location.href = address;
     const { state, code } = await callback;
     const query = { state, code, client_nonce: nonce };
-    return await callApi(`auth/${mount}/oidc/callback`, { query, namespace, consoleMode });
+    return await callApi(`auth/${mount}/oidc/callback`, { query, namespace, consoleMode, signal });
   } finally {
     popup.close();
   }
@@ -59,6 +73,7 @@ function waitForCallback(
   popup: Window,
   redirectUri: string,
   state: string,
+  { signal, onPopupClosed }: OidcAttempt,
 ): Promise<{ readonly state: string; readonly code: string }> {
   const channel = new BroadcastChannel(channelName);
   const cleanup = new AbortController();
@@ -74,12 +89,12 @@ function waitForCallback(
       else resolve({ state, code: query.get('code') ?? '' });
     });
     const timeout = setTimeout(() => reject(new Error('login timed out after five minutes')), waitMs);
-    let closedFor = 0;
+    signal.addEventListener('abort', () => reject(new Error('the login was cancelled')), { signal: cleanup.signal });
     const watch = setInterval(() => {
-      // Allow a grace period, because the popup's message may arrive after it has closed.
-      closedFor = popup.closed ? closedFor + 1 : 0;
-      if (closedFor > closedSecondsMax) reject(new Error('the window was closed before the login was complete'));
-    }, 1000);
+      if (!popup.closed) return;
+      clearInterval(watch);
+      onPopupClosed();
+    }, closedPollIntervalMs);
     cleanup.signal.addEventListener('abort', () => {
       clearTimeout(timeout);
       clearInterval(watch);

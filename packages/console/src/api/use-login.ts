@@ -1,11 +1,13 @@
 import { useCallback, useEffect, useState } from 'preact/hooks';
 import { asNumber } from './fields.ts';
-import { extendSession, type Login, lookUpOwnToken, resumeLogin, usesCookie } from './login.ts';
+import { extendSession, identifyOwner, type Login, lookUpOwnToken, resumeLogin, usesCookie } from './login.ts';
 import { toApiError } from './use-query.ts';
 
 export type LoginState =
-  | { readonly kind: 'resuming' }
-  | { readonly kind: 'logged-out'; readonly reason: string }
+  /** `previous` is the login from before another tab changed the cookie. Its pages are hidden, but keep their state. */
+  | { readonly kind: 'resuming'; readonly previous?: Login | undefined }
+  /** `isUnverified` is true if the cookie could not be checked, so that a session may exist. */
+  | { readonly kind: 'logged-out'; readonly reason: string; readonly isUnverified?: true }
   | { readonly kind: 'logged-in'; readonly login: Login };
 
 export interface LoginControls {
@@ -30,14 +32,19 @@ export function useLogin(isNodeReady: boolean, isOpenedByUser: boolean): readonl
   const isInMemory = login !== undefined && !usesCookie(login);
   // All tabs share the cookie. A tab must not keep showing one user's pages while it sends another user's cookie.
   const [otherTabs] = useState(() => new BroadcastChannel('lockstep-session'));
-  otherTabs.onmessage = () => isInMemory || setState({ kind: 'resuming' });
+  otherTabs.onmessage = () => isInMemory || setState((now) => ({ kind: 'resuming', previous: getMountedLogin(now) }));
 
   useEffect(() => {
     if (!isNodeReady || state.kind !== 'resuming') return;
     const settle = (next: LoginState): void => setState((current) => (current === state ? next : current));
     resumeLogin().then(
-      (found) => settle(found === undefined ? { kind: 'logged-out', reason: '' } : { kind: 'logged-in', login: found }),
-      (error: unknown) => settle({ kind: 'logged-out', reason: toApiError(error).message }),
+      (found) => {
+        if (found === undefined) return settle({ kind: 'logged-out', reason: '' });
+        const isOtherUser = state.previous !== undefined && identifyOwner(state.previous) !== identifyOwner(found);
+        // Resume again without the previous login, which unmounts its pages before the other user's appear.
+        settle(isOtherUser ? { kind: 'resuming' } : { kind: 'logged-in', login: found });
+      },
+      (error: unknown) => settle({ kind: 'logged-out', reason: toApiError(error).message, isUnverified: true }),
     );
   }, [isNodeReady, state]);
 
@@ -61,6 +68,12 @@ export function useLogin(isNodeReady: boolean, isOpenedByUser: boolean): readonl
   useExpiry(login, { update, end });
   useActivity(login !== undefined && !isInMemory, isOpenedByUser);
   return [state, { start, update, end }];
+}
+
+/** Returns the login whose pages are mounted, whether they are visible or hidden. */
+export function getMountedLogin(state: LoginState): Login | undefined {
+  if (state.kind === 'logged-out') return undefined;
+  return state.kind === 'logged-in' ? state.login : state.previous;
 }
 
 /** Ends the login when its token or cookie expires, so that an unattended page stops showing secrets. */

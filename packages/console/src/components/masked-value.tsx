@@ -20,17 +20,20 @@ export function CopyButton({
     const timer = setTimeout(() => setOutcome(undefined), feedbackMs);
     return () => clearTimeout(timer);
   }, [outcome]);
-  const copy = (): void => {
-    navigator.clipboard.writeText(text).then(
-      () => setOutcome('Copied'),
-      () => setOutcome('Not allowed'),
-    );
+  const copy = async (): Promise<void> => {
+    try {
+      // `clipboard` exists only on HTTPS and loopback.
+      await navigator.clipboard.writeText(text);
+      setOutcome('Copied');
+    } catch {
+      setOutcome('Not copied');
+    }
   };
   return (
     <button
       type="button"
       class="quiet"
-      onClick={copy}
+      onClick={() => void copy()}
       aria-live="polite"
       aria-label={`${outcome ?? label} ${name}`.trim()}
     >

@@ -1,8 +1,8 @@
 // Keeps unsaved input across navigation and a new login. It can hold secrets, so it stays in the page's memory.
 import { type Context, createContext } from 'preact';
 import { useContext, useMemo, useState } from 'preact/hooks';
-import { asString } from '../api/fields.ts';
-import type { Login } from '../api/login.ts';
+import { identifyOwner, type Login } from '../api/login.ts';
+import { isWithinNamespace } from '../api/namespace-path.ts';
 import { useSession } from '../api/session.ts';
 import { useUnloadPrompt } from '../components/use-unload-prompt.ts';
 import { parseHashRoute } from '../router.ts';
@@ -84,6 +84,15 @@ export function useDiscardDrafts(): (...links: readonly string[]) => void {
   };
 }
 
+/** Returns a function that discards the input in a deleted namespace, and in those below it. */
+export function useDiscardNamespaceDrafts(): (namespace: string) => void {
+  const { drafts, notify } = useContext(DraftContext);
+  return (namespace) => {
+    for (const [id, draft] of drafts) if (isWithinNamespace(draft.namespace, namespace)) drafts.delete(id);
+    notify();
+  };
+}
+
 function isAtOrBelow(link: string, parentLink: string): boolean {
   const route = parseHashRoute(link);
   const parent = parseHashRoute(parentLink);
@@ -108,13 +117,4 @@ export function useDraftStore(login: Login | undefined): DraftStore {
   otherTabs.onmessage = ({ data }) => data === owner && store.drafts.clear();
   useUnloadPrompt(() => store.drafts.size > 0);
   return store;
-}
-
-/** Returns a value that is equal for two logins only if they are known to be one person's. */
-function identifyOwner({ self, credentials }: Login): unknown {
-  // A token that someone creates for a colleague inherits the creator's entity.
-  const entity = asString(self['path']).startsWith('auth/token/') ? '' : asString(self['entity_id']);
-  const id = entity || asString(self['accessor']);
-  if (id === '') return credentials.token === undefined ? self : credentials;
-  return `${id} ${asString(self['display_name'])}`;
 }

@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { useRef } from 'preact/hooks';
 import { asString } from '../api/fields.ts';
 import { type Login, loginWithToken } from '../api/login.ts';
 import { callApi, hasStatus } from '../api/request.ts';
@@ -20,8 +21,10 @@ interface HandoverProps {
  */
 export function HandoverPage({ handover, clusterName, onLogin, onCancel }: HandoverProps): JSX.Element {
   const { options, handleAuth } = useLoginSteps(handover.namespace, onLogin);
-  const logIn = async (field: (name: string) => string): Promise<void> => {
-    const token = handover.tokenStart + (handover.code ?? field('code').trim());
+  // The link works once, so its token is kept for another attempt.
+  const unwrapped = useRef<string>(undefined);
+  const unwrap = async (code: string): Promise<string> => {
+    const token = handover.tokenStart + code;
     const request = {
       method: 'POST',
       precondition: { exempt: 'login' },
@@ -33,7 +36,11 @@ export function HandoverPage({ handover, clusterName, onLogin, onCancel }: Hando
       const advice = handover.code === undefined ? 'Check the code. If it is right, this' : 'This';
       throw new Error(`${advice} link has expired, or was used. Run lockstep console again.`);
     });
-    await handleAuth(await loginWithToken(asString(auth?.['client_token']), options.consoleMode));
+    return asString(auth?.['client_token']);
+  };
+  const logIn = async (field: (name: string) => string): Promise<void> => {
+    unwrapped.current ??= await unwrap(handover.code ?? field('code').trim());
+    await handleAuth(await loginWithToken(unwrapped.current, options.consoleMode));
   };
   return (
     <main class="auth-page">

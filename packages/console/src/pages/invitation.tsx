@@ -21,7 +21,8 @@ interface InvitationProps {
 export function InvitationPage({ invitation, clusterName, onLogin, onCancel }: InvitationProps): JSX.Element {
   const namespace = invitation === 'malformed' ? '' : invitation.namespace;
   const { options, handleAuth, codeForm } = useLoginSteps(namespace, onLogin);
-  const [loginError, setLoginError] = useState<string>();
+  // Present once the invitation is used.
+  const [loginReason, setLoginReason] = useState<string>();
   const accept = async ({ username, secret }: Invitation, password: string): Promise<void> => {
     const name = encodeURIComponent(username);
     await callApi(`sys/users/${name}/accept`, {
@@ -30,6 +31,7 @@ export function InvitationPage({ invitation, clusterName, onLogin, onCancel }: I
       precondition: { exempt: 'login' },
       body: { secret, password },
     });
+    const outcome = `The password of ${username}${namespace === '' ? '' : ` in the namespace ${namespace}`} is set`;
     await callApi(`auth/userpass/login/${name}`, {
       ...options,
       method: 'POST',
@@ -37,12 +39,13 @@ export function InvitationPage({ invitation, clusterName, onLogin, onCancel }: I
       body: { password },
     })
       .then(handleAuth)
-      .catch((error: unknown) =>
-        setLoginError(`The password of ${username} is set, but the login failed: ${toApiError(error).message}`),
+      .then(
+        () => setLoginReason(`${outcome}. Log in with it.`),
+        (error: unknown) => setLoginReason(`${outcome}, but the login failed: ${toApiError(error).message}`),
       );
   };
-  if (loginError !== undefined)
-    return <LoginPage clusterName={clusterName} logoutReason={loginError} onLogin={onLogin} />;
+  if (loginReason !== undefined && codeForm === undefined)
+    return <LoginPage clusterName={clusterName} logoutReason={loginReason} onLogin={onLogin} />;
   return (
     <main class="auth-page">
       <ClusterLogo members={[]} />

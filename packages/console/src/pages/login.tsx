@@ -1,10 +1,10 @@
 import { isJsonObject } from '@lockstep/contract/json';
 import type { ComponentChildren, JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { callApi, type RequestOptions } from '../api/request.ts';
 import { type JsonObject, asString } from '../api/fields.ts';
 import { isWithinNamespace, normalizeNamespace } from '../api/namespace-path.ts';
-import { loginWithOidc } from '../api/oidc.ts';
+import { loginWithOidc, type OidcAttempt } from '../api/oidc.ts';
 import { completeLogin, CookieLostError, type Login, type LoginResponse, loginWithToken } from '../api/login.ts';
 import { toApiError } from '../api/use-query.ts';
 import { TextField } from '../components/forms.tsx';
@@ -147,6 +147,9 @@ function CredentialsForm({ options, onAuth, children }: CredentialsFormProps): J
   const method = chosen === undefined ? (offered[0] ?? tokenMethod) : (byLabel.get(chosen.label) ?? chosen);
   const [errorMessage, setErrorMessage] = useState('');
   const [isBusy, setBusy] = useState(false);
+  // An OIDC login whose popup appears closed must not complete after another login has started.
+  const latestAttempt = useRef<AbortController>(undefined);
+  useLayoutEffect(() => () => latestAttempt.current?.abort(), []);
 
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
@@ -154,9 +157,13 @@ function CredentialsForm({ options, onAuth, children }: CredentialsFormProps): J
     const form = new FormData(event.target);
     setBusy(true);
     setErrorMessage('');
+    latestAttempt.current?.abort();
+    latestAttempt.current = new AbortController();
+    const { signal } = latestAttempt.current;
     try {
-      await onAuth(await authenticate(method, options, form));
+      await onAuth(await authenticate(method, options, form, { signal, onPopupClosed: () => setBusy(false) }));
     } catch (error) {
+      if (signal.aborted) return;
       setErrorMessage(toApiError(error).message);
       setBusy(false);
     }
@@ -194,7 +201,12 @@ function CredentialsForm({ options, onAuth, children }: CredentialsFormProps): J
   );
 }
 
-async function authenticate({ kind }: LoginMethod, options: RequestOptions, form: FormData): Promise<LoginResponse> {
+async function authenticate(
+  { kind }: LoginMethod,
+  options: RequestOptions,
+  form: FormData,
+  attempt: OidcAttempt,
+): Promise<LoginResponse> {
   const field = (name: string): string => asString(form.get(name)).trim();
   const send = async (path: string, body: JsonObject): Promise<LoginResponse> => {
     const response = await callApi(`auth/${field('mount')}/${path}`, {
@@ -210,7 +222,7 @@ async function authenticate({ kind }: LoginMethod, options: RequestOptions, form
     case 'token':
       return await loginWithToken(field('token'), options.consoleMode);
     case 'oidc':
-      return await loginWithOidc(options, field('mount'), field('role'));
+      return await loginWithOidc(options, field('mount'), field('role'), attempt);
     case 'password':
       return await send(`login/${encodeURIComponent(field('username'))}`, { password: asString(form.get('password')) });
     case 'github':

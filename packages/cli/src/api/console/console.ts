@@ -1,4 +1,6 @@
+import { createHash } from 'node:crypto';
 import { parseAddress } from '@lockstep/client/addresses';
+import type { JsonObject } from '@lockstep/contract/json';
 import type { Command } from 'commander';
 import { type ApiClient, createApiClient, selectServingNode } from '../../connection/api.ts';
 import { command, type SessionFactory } from '../../program/command.ts';
@@ -75,13 +77,27 @@ async function createHandover(api: ApiClient): Promise<{ wrappingToken: string; 
     const { data = {} } = await api.forLookup().call('read', 'auth/token/lookup-self');
     if (data['type'] === 'batch' || data['num_uses'] !== 0) return undefined;
     const namespace = formatValue(data['namespace_path'] ?? '');
-    const fields = { display_name: 'console', ttl: sessionTtl, explicit_max_ttl: sessionTtl };
+    const meta = { console_owner: describeOwner(data) };
+    const fields = { display_name: 'console', meta, ttl: sessionTtl, explicit_max_ttl: sessionTtl };
     const { wrapInfo = {} } = await api.inNamespace(`/${namespace}`).call('write', 'auth/token/create', fields);
     return { wrappingToken: formatValue(wrapInfo['token']), namespace };
   } catch (error) {
     if (error instanceof CliError && error.subcode === 'policy') return undefined;
     throw error;
   }
+}
+
+/**
+ * Returns the name by which the console, together with the entity, recognizes a later session of the same person. Only
+ * a login shows who holds a token, because one that is created for a colleague inherits the creator's entity.
+ *
+ * @param parent - The response data of `auth/token/lookup-self`.
+ */
+function describeOwner(parent: JsonObject): string {
+  const isLogin = Boolean(parent['entity_id']) && !formatValue(parent['path']).startsWith('auth/token/');
+  if (isLogin) return formatValue(parent['display_name']);
+  // The audit log does not hash metadata, and an accessor can revoke its token.
+  return createHash('sha256').update(formatValue(parent['accessor'])).digest('hex');
 }
 
 function formatQuery(namespace: string): string {
