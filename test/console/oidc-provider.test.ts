@@ -21,6 +21,7 @@ import { enrollUser, lookUpSelf } from '../support/fleet.fixture.ts';
 import { computePasscode, createMfaUser } from '../support/login-mfa.fixture.ts';
 import { waitUntil } from '../support/wait.ts';
 import { findChromium, logInWithPassword, openBrowser } from './browser.ts';
+import { findButton } from './two-users.ts';
 
 const executable = findChromium();
 const node = await startTestNode();
@@ -211,6 +212,46 @@ test('a refused user can change the account, and the session then serves later r
   }
 });
 
+test('says why a pasted token is too old', async () => {
+  page.setDefaultTimeout(10_000);
+  const token = await root.write('auth/userpass/login/ann', { password: 'pw' }, 'auth.client_token');
+  node.advance(120_000);
+  await openAuthorization(app, { max_age: '60' });
+  await page.getByRole('tab', { name: 'Token' }).click();
+  await page.getByLabel('Token', { exact: true }).fill(String(token));
+  await findButton(page, 'Log in').click();
+  await page.getByText('It requires a more recent login').waitFor();
+});
+
+test.for([503, 429, 0])('a failure with the status %i is temporary, and no refusal', async (status) => {
+  page.setDefaultTimeout(10_000);
+  const failOnce = (): Promise<unknown> =>
+    page.route(
+      '**/v1/**/authorize',
+      (route) => (status === 0 ? route.abort() : route.fulfill({ status, json: { errors: ['busy'] } })),
+      { times: 1 },
+    );
+  await failOnce();
+  await openAuthorization(app);
+  await logInWithPassword(page, 'ann', 'pw');
+  await findButton(page, 'Try again').click();
+  expect(await waitForCallback()).toHaveProperty('code');
+
+  await failOnce();
+  await openAuthorization(app);
+  await findButton(page, 'Return to wiki').click();
+  expect(await waitForCallback()).toMatchObject({ error: 'temporarily_unavailable' });
+  await failOnce();
+  await openAuthorization(app, { prompt: 'none' });
+  expect(await waitForCallback()).toMatchObject({ error: 'temporarily_unavailable' });
+});
+
+test('prompt=none reports a session that cannot be checked as a temporary failure', async () => {
+  await page.route('**/lookup-self', (route) => route.fulfill({ status: 429, json: { errors: ['busy'] } }));
+  await openAuthorization(app, { prompt: 'none' });
+  expect(await waitForCallback()).toMatchObject({ error: 'temporarily_unavailable' });
+});
+
 test('RFC 8252 8.6: a session alone gives no code to a public client on the device', async () => {
   const client = await RelyingParty.register(root, 'cli', { client_type: 'public', redirect_uris: callbackUrl });
   const pkce = { code_challenge: challenge, code_challenge_method: 'S256' };
@@ -270,4 +311,5 @@ test("a form starts an authorization, and a later enforcement ends the session's
   expect(await waitForCallback()).toMatchObject({ error: 'login_required' });
   await openAuthorization(client);
   await page.getByText('Log in to continue to form.').waitFor();
+  await page.getByText('A second factor is required').waitFor({ timeout: 10_000 });
 });

@@ -69,10 +69,12 @@ function Authentication(props: AuthorizeProps & { readonly client: Client }): JS
     prompts.includes('login') || prompts.includes('select_account') || request.parameters['max_age'] === '0',
   );
   const [needsConsent, setNeedsConsent] = useState(prompts.includes('consent') || client.needsConsent);
+  const [loginReason, setLoginReason] = useState('');
   const isSilent = prompts.includes('none');
   const showsLogin = needsLogin || state.kind === 'logged-out';
   useEffect(() => {
-    if (isSilent && showsLogin) client.respond({ error: 'login_required' });
+    const isUnverified = !needsLogin && state.kind === 'logged-out' && state.isUnverified === true;
+    if (isSilent && showsLogin) client.respond({ error: isUnverified ? 'temporarily_unavailable' : 'login_required' });
     else if (isSilent && client.needsConsent && state.kind === 'logged-in')
       client.respond({ error: 'consent_required' });
   }, [isSilent, showsLogin, state.kind]);
@@ -84,12 +86,15 @@ function Authentication(props: AuthorizeProps & { readonly client: Client }): JS
       // The login form has named the application.
       setNeedsConsent(prompts.includes('consent'));
     };
-    const reason = `Log in to continue to ${client.name}.`;
+    const reason = `Log in to continue to ${client.name}. ${state.kind === 'logged-out' ? state.reason : loginReason}`;
     return isSilent ? null : <LoginPage clusterName={clusterName} logoutReason={reason} onLogin={start} />;
   }
   if (state.kind !== 'logged-in' || (isSilent && client.needsConsent)) return <p class="connecting">Connecting …</p>;
-  if (!needsConsent || isSilent)
-    return <Authorization {...{ request, client, isSilent }} login={state.login} logIn={() => setNeedsLogin(true)} />;
+  const logIn = (reason: string): void => {
+    setLoginReason(reason);
+    setNeedsLogin(true);
+  };
+  if (!needsConsent || isSilent) return <Authorization {...{ request, client, isSilent, logIn }} login={state.login} />;
   return (
     <Page title={`Continue to ${client.name}?`}>
       <p>
@@ -99,7 +104,7 @@ function Authentication(props: AuthorizeProps & { readonly client: Client }): JS
       <button type="button" onClick={() => setNeedsConsent(false)}>
         Continue
       </button>
-      <ReturnButton client={client} />
+      <ReturnButton client={client} error="access_denied" />
     </Page>
   );
 }
@@ -109,7 +114,8 @@ interface AuthorizationProps {
   readonly client: Client;
   readonly isSilent: boolean;
   readonly login: Login;
-  readonly logIn: () => void;
+  /** Shows the login form, with `reason`. */
+  readonly logIn: (reason: string) => void;
 }
 
 /** Requests one code for the login. A refusal stays on this page if another account may succeed. */
@@ -117,14 +123,19 @@ function Authorization({ request, client, isSilent, login, logIn }: Authorizatio
   const [failure, setFailure] = useState<ApiError>();
   const handleFailure = (error: ApiError): void => {
     const code = asString(error.body['error']);
-    if (code === 'max_age_violation' || code === 'mfa_required') return logIn();
+    if (code === 'max_age_violation')
+      return logIn('It requires a more recent login. A pasted token counts from the login that issued it.');
+    if (code === 'mfa_required')
+      return logIn('A second factor is required. A pasted token must come from a login that had one.');
+    if (isTemporary(error)) return isSilent ? client.respond({ error: 'temporarily_unavailable' }) : setFailure(error);
     const isDenied = code === 'access_denied' || code === 'login_required' || error.status === 403;
     // The server adds `iss` only after it has verified the redirect URI.
     if (isDenied ? !isSilent : error.body['iss'] === undefined) return setFailure(error);
     client.respond({ error: code || 'access_denied', error_description: asString(error.body['error_description']) });
   };
-  useEffect(() => {
+  const authorize = (): void => {
     const { namespace, providerPath, parameters: body } = request;
+    setFailure(undefined);
     callApi(`${providerPath}/authorize`, {
       ...login.credentials,
       method: 'POST',
@@ -135,23 +146,40 @@ function Authorization({ request, client, isSilent, login, logIn }: Authorizatio
       ({ data }) => client.respond({ code: asString(data['code']) }),
       (error: unknown) => handleFailure(toApiError(error)),
     );
-  }, []);
+  };
+  useEffect(authorize, []);
 
   if (failure === undefined) return <p class="connecting">Continuing to {client.name} …</p>;
+  if (isTemporary(failure))
+    return (
+      <Page title={`The login to ${client.name} could not be completed`}>
+        <ErrorMessage text={describeError(failure)} />
+        <button type="button" onClick={authorize}>
+          Try again
+        </button>
+        <ReturnButton client={client} error="temporarily_unavailable" />
+      </Page>
+    );
   return (
     <Page title={`You cannot log in to ${client.name}`}>
       <ErrorMessage text={describeError(failure)} />
-      <button type="button" onClick={logIn}>
+      <button type="button" onClick={() => logIn('')}>
         Use another account
       </button>
-      <ReturnButton client={client} />
+      <ReturnButton client={client} error="access_denied" />
     </Page>
   );
 }
 
-function ReturnButton({ client }: { readonly client: Client }): JSX.Element {
+/** Reports whether a request got no response, has an unknown outcome (409), or met an overload or outage. */
+function isTemporary(error: ApiError): boolean {
+  return error.status >= 500 || hasStatus(error, 0, 409, 429, 472);
+}
+
+/** `error` is a code of RFC 6749, section 4.1.2.1. */
+function ReturnButton({ client, error }: { readonly client: Client; readonly error: string }): JSX.Element {
   return (
-    <button type="button" class="quiet" onClick={() => client.respond({ error: 'access_denied' })}>
+    <button type="button" class="quiet" onClick={() => client.respond({ error })}>
       Return to {client.name}
     </button>
   );
