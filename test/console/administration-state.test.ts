@@ -142,6 +142,63 @@ describe('unsaved input ends with the deletion of', () => {
     });
 });
 
+browserTest('the deletion of a namespace discards the input in it, and in no other', async ({ page, node }) => {
+  const switchTo = async (namespace: string): Promise<void> => {
+    await findButton(page, /^Namespace /).click();
+    await page.getByLabel('Full path').fill(namespace);
+    await findButton(page, 'Switch').click();
+    await findButton(page, `Namespace ${namespace}`).waitFor();
+  };
+  for (const name of ['typed', 'typed-too']) {
+    await node.data('POST', `sys/namespaces/${name}`, {});
+    await switchTo(name);
+    await open(page, '#/tools/wrap');
+    await page.getByLabel('Secret', { exact: true }).fill('input');
+  }
+  await switchTo('root');
+  await open(page, '#/namespaces/typed');
+  await confirm(page, 'Delete', 'typed');
+  await page.getByText('The namespace is deleted').waitFor();
+  await findButton(page, 'Discard unfinished input').click();
+  expect(await page.getByRole('dialog').innerText()).toContain('of the namespace typed-too');
+});
+
+browserTest("says that a namespace's deletion is paused, and when that was checked", async ({ page }) => {
+  const data = { tainted: true, deletion: { mounts_remaining: 1, leases_remaining: 2, paused: true } };
+  await page.route('**/v1/sys/namespaces/paused', (route) => route.fulfill({ json: { data } }));
+  await open(page, '#/namespaces/paused');
+  await page.getByText('lockstep lease resume').waitFor();
+  await page.getByText('Checked at').waitFor();
+});
+
+describe('the cluster page', () => {
+  browserTest('states no duration for a member that has never answered', async ({ page }) => {
+    const members = [{ id: '2', name: 'silent', role: 'voter', is_reachable: false, last_contact_ms: null }];
+    await page.route('**/v1/sys/cluster/members', (route) => route.fulfill({ json: { data: { members } } }));
+    await open(page, '#/cluster');
+    expect(await page.locator('tr.unreachable em').innerText()).toBe('unreachable');
+  });
+
+  browserTest('names the node of its metrics', async ({ page, node }) => {
+    const name = String(getAt(await node.data('GET', 'sys/cluster/members'), 'members.0.name'));
+    await open(page, '#/cluster');
+    await page.getByRole('region', { name, exact: true }).getByText('Requests per second').waitFor();
+  });
+
+  browserTest('computes rates for each node behind a load balancer', async ({ page }) => {
+    let count = 0;
+    await page.route('**/v1/sys/metrics?*', (route) => {
+      const [NodeName, Count] = count++ % 2 === 0 ? ['new', 10] : ['old', 1_000_000];
+      return route.fulfill({ json: { NodeName, Samples: [{ Name: 'lockstep_request_seconds', Count, Sum: 1 }] } });
+    });
+    await open(page, '#/cluster');
+    for (const name of ['new', 'old']) {
+      const chart = page.getByRole('region', { name }).getByRole('figure').filter({ hasText: 'Requests per second' });
+      await chart.getByText('0', { exact: true }).waitFor();
+    }
+  });
+});
+
 describe("the user's own login", () => {
   async function logInAt(node: TestNode, mount: string): Promise<string> {
     await node.data('POST', `sys/auth/${mount}`, { type: 'userpass' });

@@ -478,6 +478,29 @@ describe('namespaces', () => {
     expect(await field(page, 'Cluster file YAML').isVisible()).toBe(true);
   });
 
+  browserTest('are selected by the name of a child, and reported if they do not exist', async (page) => {
+    await call('POST', 'sys/namespaces/outer', {});
+    await call('POST', 'outer/sys/namespaces/inner', {});
+    const switchTo = async (text: string): Promise<void> => {
+      await page.getByRole('button', { name: /^Namespace / }).press('Enter');
+      await fill(page, { 'Full path': text });
+      await press(page, 'Switch');
+    };
+    await switchTo('outer');
+    await waitForNamespace(page, 'outer');
+    await switchTo('inner');
+    await waitForNamespace(page, 'outer/inner');
+    await switchTo('outer');
+    await waitForNamespace(page, 'outer');
+    await switchTo('/inner');
+    for (const hash of ['#/', '#/namespaces', '#/teams']) {
+      await open(page, hash);
+      await page.getByRole('alert').getByText('The namespace inner does not exist').waitFor();
+    }
+    await press(page, 'Switch to root');
+    await waitForNamespace(page, 'root');
+  });
+
   browserTest('are locked, unlocked and deleted', async (page) => {
     await call('POST', 'sys/namespaces/lab', {});
     await open(page, '#/namespaces/lab');

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { type JsonObject, asObject, asString } from './api/fields.ts';
+import { formatNamespace } from './api/namespace-path.ts';
 import { unrestricted } from './api/permissions.ts';
 import { SessionContext, useSession } from './api/session.ts';
 import { useQuery } from './api/use-query.ts';
@@ -15,7 +16,7 @@ import {
   teamsSection,
 } from './sections.ts';
 import { ClusterLogo, type ClusterLogoMember } from './components/cluster-logo.tsx';
-import { EmptyState } from './components/notices.tsx';
+import { EmptyState, ErrorMessage } from './components/notices.tsx';
 import { SessionPanel } from './components/session-panel.tsx';
 import { navigate, buildLink, type HashRoute, selectNamespace, useHashRoute, useReloadCount } from './router.ts';
 import { useWarnings, WarningContext } from './api/use-warnings.ts';
@@ -35,14 +36,16 @@ export function Layout(props: LayoutProps): JSX.Element {
   const route = useHashRoute();
   const session = useSession();
   const [query, refresh] = useQuery(session.namespace, (signal) => readAccess(session, signal));
-  // Policies and mounts may change during a session.
+  // Policies and mounts may change during a session, and with a new login in another tab.
   const hasNavigated = useRef(false);
   useEffect(() => {
     if (hasNavigated.current) refresh();
     hasNavigated.current = true;
-  }, [[route.section, ...route.parts].join('/')]);
+  }, [[route.section, ...route.parts].join('/'), session.self['accessor']]);
   // After a failure, as in a locked namespace, each page reports its own error.
   const access = query.kind === 'loading' ? undefined : query.kind === 'loaded' ? query.value : unknownAccess;
+  // Pages would take this 404 for an empty list.
+  const isNamespaceMissing = query.kind === 'failed' && query.error.subcode === 'unknown-namespace';
   const [request, warnings] = useWarnings(session);
   useLayoutEffect(() => warnings.clear('reads'), [session.namespace, location.hash]);
   const restricted = useMemo(() => {
@@ -52,7 +55,7 @@ export function Layout(props: LayoutProps): JSX.Element {
   return (
     <SessionContext.Provider value={restricted}>
       <WarningContext.Provider value={warnings}>
-        <Frame {...props} route={route} access={access} />
+        <Frame {...props} route={route} access={access} isNamespaceMissing={isNamespaceMissing} />
       </WarningContext.Provider>
     </SessionContext.Provider>
   );
@@ -62,9 +65,10 @@ interface FrameProps extends LayoutProps {
   readonly route: HashRoute;
   /** Undefined while it is loading. */
   readonly access: Access | undefined;
+  readonly isNamespaceMissing: boolean;
 }
 
-function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.Element {
+function Frame({ isWaiting, onTokenRenewed, route, access, isNamespaceMissing }: FrameProps): JSX.Element {
   const { namespace } = useSession();
   const isAvailable = ({ isRootOnly = false }: Section): boolean => !isRootOnly || namespace === '';
   const start = access?.isTeamOnly === true ? teamsSection : homeSection;
@@ -86,6 +90,12 @@ function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.El
     scrollTo(0, 0);
     setMenuOpen(false);
   }, [routeKey]);
+  const renderPage = (): JSX.Element | null => {
+    if (isNamespaceMissing) return <MissingNamespacePage />;
+    if (!isAvailable(active)) return <RootOnlyPage name={active.name ?? ''} />;
+    // The key discards the data of another namespace, or from before a reload.
+    return access === undefined ? null : <active.Page key={`${namespace} ${reloadCount}`} {...route} />;
+  };
   return (
     <div class="frame">
       <a
@@ -118,11 +128,7 @@ function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.El
           </p>
         ) : null}
         <ServerWarnings />
-        {/* The key discards the data of another namespace, or from before a reload. */}
-        {isAvailable(active) && access !== undefined ? (
-          <active.Page key={`${namespace} ${reloadCount}`} {...route} />
-        ) : null}
-        {isAvailable(active) ? null : <RootOnlyPage name={active.name ?? ''} />}
+        {renderPage()}
       </main>
     </div>
   );
@@ -146,6 +152,21 @@ function Navigation(props: { readonly active: Section; readonly isListed: (item:
         </div>
       ))}
     </nav>
+  );
+}
+
+function MissingNamespacePage(): JSX.Element {
+  const { namespace, tokenNamespace } = useSession();
+  return (
+    <>
+      <h1>Namespace not found</h1>
+      <ErrorMessage text={`The namespace ${namespace} does not exist, or is being deleted.`} />
+      {namespace === tokenNamespace ? null : (
+        <button type="button" onClick={() => selectNamespace(tokenNamespace)}>
+          Switch to {formatNamespace(tokenNamespace)}
+        </button>
+      )}
+    </>
   );
 }
 

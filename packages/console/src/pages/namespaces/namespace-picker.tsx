@@ -35,23 +35,30 @@ function PickerDialog({ onClose }: { readonly onClose: () => void }): JSX.Elemen
   // Any token may call this route. If it fails, as in a locked namespace, the ancestors are still offered.
   const [children] = useQuery('children', (signal) => request('sys/internal/ui/namespaces', { signal }));
   const listed = children.kind === 'loaded' ? children.value : undefined;
-  const matching = [
+  const offered = [
     ...listAncestors(namespace, tokenNamespace),
     ...asStringArray(listed?.data['keys']).map((name) => joinNamespace(namespace, name)),
-  ].filter((path) => formatNamespace(path).includes(text.trim()));
+  ];
+  const matching = offered.filter((path) => formatNamespace(path).includes(text.trim()));
   const select = (path: string): void => {
     if (!isWithinNamespace(path, tokenNamespace))
       throw new Error(`Your token works only in ${tokenNamespace} and below.`);
     selectNamespace(path);
     onClose();
   };
+  const selectTyped = async (): Promise<void> => {
+    const path = normalizeNamespace(text);
+    const child = joinNamespace(namespace, path);
+    const isChild = !text.trim().startsWith('/') && !offered.includes(path) && offered.includes(child);
+    select(isChild ? child : path);
+  };
   return (
     <Dialog title="Switch namespace" onClose={onClose}>
-      <ActionForm submitLabel="Switch" onCancel={onClose} onSubmit={async () => select(normalizeNamespace(text))}>
+      <ActionForm submitLabel="Switch" isReady={children.kind !== 'loading'} onCancel={onClose} onSubmit={selectTyped}>
         <TextField
           name="path"
           label="Full path"
-          hint="Enter a path, or select one below"
+          hint="Enter a path or a child's name, or select one below"
           isMono
           required
           onInput={setText}

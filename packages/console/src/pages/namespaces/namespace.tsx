@@ -13,7 +13,7 @@ import { QueryResult } from '../../components/query-result.tsx';
 import { pickReadableValues } from '../../forms/draft.ts';
 import { GeneratedForm } from '../../forms/generated-form.tsx';
 import { formatLabel, type FormSchema, readRouteForm } from '../../forms/schema.ts';
-import { useDiscardDrafts } from '../../forms/use-draft.ts';
+import { useDiscardDrafts, useDiscardNamespaceDrafts } from '../../forms/use-draft.ts';
 import { buildLink, keepPageOpen, selectNamespace } from '../../router.ts';
 import { IfAllowed } from '../../components/if-allowed.tsx';
 import type { SeenState } from '../../api/precondition.ts';
@@ -174,6 +174,7 @@ function Actions({ name, state, isLocked, onChange, onDelete }: ActionsProps): J
   const { request, namespace } = useSession();
   const [unlockKey, setUnlockKey] = useState('');
   const discardDrafts = useDiscardDrafts();
+  const discardNamespaceDrafts = useDiscardNamespaceDrafts();
   const lock = async (): Promise<void> => {
     const { data } = await keepPageOpen(
       request(`sys/namespaces/api-lock/lock/${encodeURIComponent(name)}`, {
@@ -192,6 +193,7 @@ function Actions({ name, state, isLocked, onChange, onDelete }: ActionsProps): J
   const remove = async (): Promise<void> => {
     await request(getNamespacePath(name), { method: 'DELETE', precondition: state });
     discardDrafts(buildLink('namespaces', [name]));
+    discardNamespaceDrafts(joinNamespace(namespace, name));
     onDelete();
   };
   return (
@@ -279,12 +281,18 @@ function DeletionProgress({ name }: { readonly name: string }): JSX.Element {
   const [deletion] = useQuery(name, read, isDone ? undefined : deletionPollIntervalMs);
   if (isDone) return <Deleted />;
   return (
-    <QueryResult query={deletion} resource="this namespace">
-      {({ mounts_remaining: mounts, leases_remaining: leases, stuck_leases: stuck }) => (
+    <QueryResult query={deletion} resource="this namespace" showsCheckTime>
+      {({ mounts_remaining: mounts, leases_remaining: leases, stuck_leases: stuck, paused }) => (
         <>
           <p class="waiting" role="status">
             The namespace is being deleted. Mounts left: {asNumber(mounts)}. Leases left: {asNumber(leases)}.
           </p>
+          {paused === true ? (
+            <p class="notice">
+              The deletion is paused after a restore or recovery. It continues when an operator runs{' '}
+              <code>lockstep lease resume</code>.
+            </p>
+          ) : null}
           {asObjectArray(stuck).map(({ lease_id: id, error }) => (
             <p key={asString(id)} class="error">
               <code>{asString(id)}</code> {asString(error)}
