@@ -143,8 +143,9 @@ function validateEnforcement(runtime: MfaEngineRuntime, call: Call, input: Enfor
   requireAll('auth_method_types', (type) => runtime.hasAuthType(call, type));
   requireAll('identity_group_ids', (id) => readGroup(call.state, id) !== undefined);
   requireAll('identity_entity_ids', (id) => readEntity(call.state, id) !== undefined);
-  const { auth_method_accessors, auth_method_types, identity_group_ids, identity_entity_ids } = input;
-  if ((auth_method_accessors ?? auth_method_types ?? identity_group_ids ?? identity_entity_ids) === undefined)
+  const targets =
+    input.auth_method_accessors ?? input.auth_method_types ?? input.identity_group_ids ?? input.identity_entity_ids;
+  if (targets === undefined && !configs[0].enforcements.some(({ name }) => name === input.name))
     throw new LockstepError(
       'invalid-input',
       'one of auth_method_accessors, auth_method_types, identity_group_ids, identity_entity_ids must be specified',
