@@ -1,14 +1,17 @@
 // Clears each field of each generated form against a real node. No save may succeed and keep the cleared value.
+import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '@lockstep/console/api/fields';
 import { listMounts, readMountForm } from '@lockstep/console/api/mounts';
 import type { ApiError, Requester } from '@lockstep/console/api/request';
 import { collectChanges, getInitialInput, isEmptyValue } from '@lockstep/console/forms/draft';
-import { getResourcePath, readResource, type ResourceRef } from '@lockstep/console/forms/resources';
-import { type Field, type FormSchema, readRouteForm } from '@lockstep/console/forms/schema';
+import { createResource, getResourcePath, readResource, type ResourceRef } from '@lockstep/console/forms/resources';
+import { type Field, type FormSchema, readRouteForm, type ResourceType } from '@lockstep/console/forms/schema';
 import { expect, it, onTestFinished } from 'vitest';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
+import { installRealPlugin } from '../support/real-plugins.ts';
+import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { createRequester, createSamples, editLatest, pickOtherInput } from './resource-samples.ts';
 
 interface Editor {
@@ -36,6 +39,7 @@ const inputs: { readonly [field: string]: string } = {
   challenge_permitted_ip_ranges: '127.0.0.0/8',
   check_servers: '127.0.0.1:2',
   cn_validations: 'hostname',
+  digits: '8',
   dns_resolver: '127.0.0.1:2',
   email: 'ada@example.com',
   excluded_ip_ranges: '127.0.0.0/8',
@@ -61,6 +65,7 @@ const inputs: { readonly [field: string]: string } = {
   required_extensions: '1.2.3:a',
   scopes_supported: 'sample',
   signature_bits: '384',
+  skew: '0',
   token_type: 'batch',
   ttl: '7m',
   user_lockout_config: '{"lockout_threshold":9}',
@@ -73,13 +78,14 @@ it('empties a cleared field, resets it, or refuses the save', async () => {
   const node = await startTestNode();
   onTestFinished(() => node.close());
   const request = createRequester(node);
-  const { resources } = await createSamples(node);
+  const { types, resources } = await createSamples(node);
   await node.data('POST', 'sys/mounts/versioned', { type: 'kv', options: { version: '2' } });
   await node.data('POST', 'versioned/data/sample', { data: { key: 'value' } });
   await node.data('POST', 'sys/namespaces/sample');
   const routes = ['versioned/metadata/sample', 'sys/quotas/namespace/sample', 'sys/config/namespace-access/sample'];
   const editors = [
     ...resources.map((resource) => openResource(request, resource)),
+    ...(await openIdentityResources(request, types)),
     ...(await Promise.all(routes.map((path) => openRoute(request, path)))),
     await openMountSettings(request, 'secret', 'versioned'),
     await openMountSettings(request, 'auth', 'auth/userpass'),
@@ -106,7 +112,14 @@ it('empties a cleared field, resets it, or refuses the save', async () => {
   expect(list('refused by the form')).toEqual([
     'auth/spiffe/config profile',
     'auth/spiffe/config trust_domain',
+    'identity/entity-alias/id canonical_id',
+    'identity/entity-alias/id mount_accessor',
+    'identity/entity-alias/id name',
+    'identity/group-alias/id canonical_id',
+    'identity/group-alias/id mount_accessor',
+    'identity/group-alias/id name',
     'identity/group/name/sample type',
+    'identity/mfa/method/totp method_name',
     'identity/oidc/client/sample client_id',
     'public-ca/accounts/sample directory_url',
     'spiffe/config trust_domain',
@@ -114,6 +127,42 @@ it('empties a cleared field, resets it, or refuses the save', async () => {
   ]);
   expect(list('cleared').length).toBeGreaterThan(300);
 }, 120_000);
+
+it("refuses to clear a mount's plugin version", async ({ skip }) => {
+  const folder = createTemporaryFolder('lockstep-cleared-fields-');
+  onTestFinished(() => folder.remove());
+  const directory = join(folder.path, 'plugins');
+  const plugin = installRealPlugin('openbao-plugin-auth-userpass', directory);
+  skip(plugin === undefined, 'needs the plugins of .ci/install-tools');
+  const node = await startTestNode({ settings: { plugin_directory: directory } });
+  onTestFinished(() => node.close());
+  await node.data('POST', 'sys/plugins/catalog/auth/corp', { ...plugin, version: 'v1.0.0' });
+  await node.data('POST', 'sys/auth/staff', { type: 'corp' });
+  const editor = await openMountSettings(createRequester(node), 'auth', 'auth/staff');
+  const version = editor.form.fields.find(({ name }) => name === 'plugin_version')!;
+  expect(await clearField(editor, version)).toBe('refused by the form');
+});
+
+it('clears a secret together with the field that it belongs to', async () => {
+  const node = await startTestNode();
+  onTestFinished(() => node.close());
+  const request = createRequester(node);
+  const { resources } = await createSamples(node);
+  const find = (path: string): Editor => openResource(request, resources.find((one) => getResourcePath(one) === path)!);
+  for (const { form, read, save } of [find('aws/config/root'), find('auth/aws/config/client')]) {
+    const changes = collectChanges(form, await read(), { access_key: '' });
+    expect(changes).toEqual({ access_key: '', secret_key: '' });
+    await save(changes);
+  }
+  // Only a mount without any part of a key gives this reason.
+  await expect(post(request, 'aws/config/root', { iam_endpoint: 'http://127.0.0.1:1' })).rejects.toThrow(
+    "cannot receive the node's credentials",
+  );
+  const { form } = find('auth/jwt/config');
+  const oidc = { oidc_client_id: 'wiki' };
+  expect(collectChanges(form, oidc, { oidc_client_id: ' ' })).toEqual({ oidc_client_id: '', oidc_client_secret: '' });
+  expect(collectChanges(form, { oidc_client_id: '' }, { oidc_client_id: '' })).toEqual({});
+});
 
 /** Gives a field another value if it can, clears it, and restores it. */
 async function clearField({ form, read, save }: Editor, field: Field): Promise<string> {
@@ -156,6 +205,24 @@ function openResource(request: Requester, resource: ResourceRef): Editor {
   };
 }
 
+/** Creates the resources that have or need generated IDs. An editor's path omits its ID. */
+async function openIdentityResources(request: Requester, types: readonly ResourceType[]): Promise<readonly Editor[]> {
+  const editors: Editor[] = [];
+  const create = async (path: string, body: JsonObject, name = ''): Promise<string> => {
+    const type = types.find((one) => one.mount === 'identity' && one.path === path)!;
+    const { data } = await createResource(request, { type, name }, body);
+    const id = name || String(data['id'] ?? data['method_id']);
+    editors.push({ ...openResource(request, { type, name: id }), path: `identity/${path}` });
+    return id;
+  };
+  const { accessor } = (await request('sys/auth/userpass')).data;
+  for (const path of ['entity-alias/id', 'group-alias/id'])
+    await create(path, { name: 'ada', mount_accessor: accessor });
+  const method = await create('mfa/method/totp', { issuer: 'Shop', method_name: 'phone' });
+  await create('mfa/login-enforcement', { mfa_method_ids: [method], auth_method_types: ['ldap'] }, 'sample');
+  return editors;
+}
+
 const post = (request: Requester, path: string, body: JsonObject): Promise<unknown> =>
   request(path, { method: 'POST', precondition: { exempt: 'uncheckable' }, body });
 
@@ -173,7 +240,7 @@ async function openMountSettings(request: Requester, mountClass: 'secret' | 'aut
   const form = await readMountForm(request, mountClass);
   return {
     path,
-    form: { ...form, fields: form.fields.filter(({ name }) => name !== 'type' && !name.startsWith('plugin_')) },
+    form: { ...form, fields: form.fields.filter(({ name }) => name !== 'type') },
     read: async () => (await listMounts(request, mountClass)).find((one) => one.path === mount)!.settings,
     save: (changes) => post(request, path, changes),
   };

@@ -1,10 +1,11 @@
 // Tests the logic of the console's generated forms against a real node, for every resource that the console discovers.
+import { rootCertificates } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '@lockstep/console/api/fields';
 import { buildEnableBody, listMounts } from '@lockstep/console/api/mounts';
 import { ApiError, type Requester } from '@lockstep/console/api/request';
 import { declareMount, declareResource, formatClusterFile } from '@lockstep/console/forms/cluster-file';
-import { collectChanges, getInitialInput } from '@lockstep/console/forms/draft';
+import { collectChanges, getInitialInput, listApplicableFields } from '@lockstep/console/forms/draft';
 import {
   createResource,
   editResource,
@@ -14,7 +15,7 @@ import {
   readSeenResource,
 } from '@lockstep/console/forms/resources';
 import type { ResourceType } from '@lockstep/console/forms/schema';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { runWithClusterFile } from './apply-cluster-file.ts';
@@ -181,6 +182,39 @@ describe('editing', () => {
     await createResource(request, enforcement, { mfa_method_ids: [method.name], auth_method_types: ['ldap'] });
     await editLatest(request, enforcement, { auth_method_types: ['cert'] });
     expect(await read(enforcement)).toMatchObject({ mfa_method_ids: [method.name], auth_method_types: ['cert'] });
+    const other = await createResource(request, find('identity/mfa/method/totp'), { issuer: 'Mail' });
+    const methods = { mfa_method_ids: [other.data['method_id']] };
+    await editLatest(request, enforcement, methods);
+    expect(await read(enforcement)).toMatchObject({ ...methods, auth_method_types: ['cert'] });
+  });
+
+  it.each([
+    ['auth/spiffe/config', '', { profile: 'https_web_pem' }],
+    ['auth/spiffe/config', '', { trust_domain: 'example.com', endpoint_url: 'https://127.0.0.1:2/bundle' }],
+    ['spiffe/federation', 'example.net', { profile: 'https_web_pem', endpoint_url: 'https://127.0.0.1:2/bundle' }],
+    ['spiffe/federation', 'example.net', { profile: 'static', bundle: rootCertificates[1]! }],
+  ])('stores what the form of %s shows after change %#', async (path, name, draft) => {
+    const resource = find(path, name);
+    const { editForm } = resource.type;
+    await node.data('POST', getResourcePath(resource), {
+      profile: 'https_web_bundle',
+      endpoint_url: 'https://127.0.0.1:1/bundle',
+      endpoint_root_ca_truststore_pem: rootCertificates[0]!,
+      defer_bundle_fetch: true,
+    });
+    onTestFinished(async () => {
+      if (name === '') await node.data('POST', path, samples[path]);
+      else await node.data('DELETE', getResourcePath(resource));
+    });
+    const before = await read(resource);
+    const changes = collectChanges(editForm, before, { ...draft, defer_bundle_fetch: 'true' });
+    await editLatest(request, resource, changes);
+    const after = await read(resource);
+    const shown: JsonObject = { ...before, ...draft };
+    for (const { name } of listApplicableFields(editForm, before, draft))
+      expect(after[name], name).toEqual(shown[name]);
+    const declared = declareResource(resource, before, changes)!.fields;
+    expect(declared['endpoint_url'] ?? '').toBe(after['endpoint_url']);
   });
 
   it('does not overwrite an existing resource with a new one, or recreate a deleted one', async () => {

@@ -25,7 +25,10 @@ export type FormHints = {
   readonly hidden?: boolean;
   /** Schemas that extend those of the request body. */
   readonly properties?: { readonly [field: string]: JsonObject };
-  /** For each write-only field, a readable field that is empty exactly if it is. The default is `<field>_set`. */
+  /**
+   * For each write-only field, a readable field that is empty exactly if it is. The default is `<field>_set`.
+   * A form clears the two together.
+   */
   readonly indicators?: { readonly [field: string]: string };
   readonly actions?: readonly FormAction[];
 };
@@ -46,13 +49,16 @@ type FormAction = {
     }
 );
 
-/** Returns the `properties` of fields that have an effect only while the field `selector` has this value. */
+/**
+ * Returns the `properties` of fields that have an effect only while the field `selector` has one of `values`.
+ * While a form shows such a field, each save sends it, so the handler may reset it when the selection changes.
+ */
 export function showOnlyIf(
   selector: string,
-  value: string,
+  values: readonly string[],
   fields: readonly string[],
 ): { readonly [field: string]: JsonObject } {
-  return Object.fromEntries(fields.map((name) => [name, { 'x-lockstep-only-if': { field: selector, value } }]));
+  return Object.fromEntries(fields.map((name) => [name, { 'x-lockstep-only-if': { field: selector, values } }]));
 }
 
 /** Offers the keys of a list request as a field's values. A path without a leading slash is relative to the mount. */

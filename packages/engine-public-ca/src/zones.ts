@@ -5,6 +5,7 @@ import { normalizedField, trimmedField } from '@lockstep/contract/canonical';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldValues, listField, refuseNulls, textField } from '@lockstep/contract/fields';
+import { showOnlyIf } from '@lockstep/contract/form-hints';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { requireNodeEnvironment } from '@lockstep/contract/node-environment';
 import { Secret } from '@lockstep/contract/secret';
@@ -108,6 +109,10 @@ export const zoneRoutes: readonly Route<PubliccaFact>[] = [
       noun: 'zone',
       update: 'merge',
       common: ['provider', 'server', 'tsig_name', 'tsig_secret'],
+      properties: {
+        ...showOnlyIf('provider', ['rfc2136'], Object.keys(rfc2136Fields)),
+        ...showOnlyIf('provider', ['route53'], Object.keys(route53Fields)),
+      },
       indicators: { secret_key: 'access_key' },
     },
     exists: (call, { name }) => findZone(call.state, name) !== undefined,

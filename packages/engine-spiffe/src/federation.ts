@@ -6,6 +6,7 @@ import { type FieldValues, ignoreEmpty, refuseNulls, textField } from '@lockstep
 import { buildDeletion } from '@lockstep/contract/read-set';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import {
+  buildBundleSourceFormProperties,
   bundleProfiles,
   bundleSourceFields,
   formatBundleSource,
@@ -58,7 +59,12 @@ export const federationRoutes: readonly Route<SpiffeFact>[] = [
     summary: 'Federate with a trust domain, and fetch its bundle',
     fields: federationFields,
     rejectsUnknownFields: true,
-    form: { noun: 'federated domain', update: 'merge', common: ['profile', 'endpoint_url'] },
+    form: {
+      noun: 'federated domain',
+      update: 'merge',
+      common: ['profile', 'endpoint_url'],
+      properties: buildBundleSourceFormProperties(),
+    },
     needsMainThread: true,
     exists: (call, { domain }) => call.state.get(federationKey(domain)) !== undefined,
     handle: writeFederation,

@@ -95,8 +95,8 @@ const caFields = Object.keys(roleFields).filter((name) => ![...sharedFields, ...
 
 /** As in Vault, a write accepts the fields of the other key type, and a read omits them. */
 export const roleFormProperties: { readonly [field: string]: JsonObject } = {
-  ...showOnlyIf('key_type', 'otp', otpFields),
-  ...showOnlyIf('key_type', 'ca', caFields),
+  ...showOnlyIf('key_type', ['otp'], otpFields),
+  ...showOnlyIf('key_type', ['ca'], caFields),
 };
 
 export const allowedSigningAlgorithms: readonly string[] = ['default', 'ssh-rsa', 'rsa-sha2-256', 'rsa-sha2-512'];

@@ -1,7 +1,7 @@
 // The settings of a mount that an external secret or auth plugin serves.
 import type { Call, Decision, EngineClass } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
-import { booleanField, refuseNull, textField } from '@lockstep/contract/fields';
+import { booleanField, ignoreEmpty, refuseNull, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { MountOption, MountPlugin, MountRecord, SystemFact } from './facts.generated.ts';
@@ -35,7 +35,7 @@ export interface MountPlugins {
 }
 
 export const pluginSettingFields = {
-  plugin_version: textField({ description: 'Version of an external plugin, such as v1.2.3', max: 64 }),
+  plugin_version: ignoreEmpty(textField({ description: 'Version of an external plugin, such as v1.2.3', max: 64 })),
   plugin_waits_for_standby: refuseNull(
     booleanField({ description: "Whether an external plugin's writes wait for the standby region; true by default" }),
   ),

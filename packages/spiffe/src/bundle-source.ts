@@ -2,6 +2,7 @@
 // The fields are those of Vault's SPIFFE auth method.
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
+import { showOnlyIf } from '@lockstep/contract/form-hints';
 import type { JsonObject } from '@lockstep/contract/json';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { formatBundle, parseBundle, parsePemBundle, type TrustBundle } from './bundle.ts';
@@ -95,6 +96,15 @@ const settingsByProfile: { readonly [profile: string]: { readonly [field: string
   https_web_bundle: { endpoint_url: 'required', endpoint_root_ca_truststore_pem: 'optional' },
   https_spiffe_bundle: { endpoint_url: 'required', endpoint_spiffe_id: 'required', bundle: 'required' },
 };
+
+/** Returns the form properties that show each setting only with the profiles that have it. */
+export function buildBundleSourceFormProperties(): { readonly [field: string]: JsonObject } {
+  const properties = Object.keys(formatSettings(bundleSourceCodec.initial)).flatMap((field) => {
+    const profiles = bundleProfiles.filter((profile) => settingsByProfile[profile]?.[field] !== undefined);
+    return Object.entries(showOnlyIf('profile', profiles, [field]));
+  });
+  return Object.fromEntries(properties);
+}
 
 function createSource(trustDomain: string, source: BundleSource): BundleSource {
   const { profile, endpointUrl, endpointSpiffeId, configuredBundle } = source;

@@ -88,7 +88,7 @@ export const roleRoutes: readonly Route<AwsFact>[] = [
     form: {
       update: 'merge',
       common: ['bound_iam_principal_arn', 'resolve_aws_unique_ids', ...tokenFormFields],
-      properties: showOnlyIf('resolve_aws_unique_ids', 'true', ['imported_principal_ids']),
+      properties: showOnlyIf('resolve_aws_unique_ids', ['true'], ['imported_principal_ids']),
     },
     handle: writeRole,
   }),

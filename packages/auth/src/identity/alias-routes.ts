@@ -1,7 +1,7 @@
 import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { requireConfirmed } from './unconfirmed-logins.ts';
 import { LockstepError } from '@lockstep/contract/errors';
-import { mapField, textField } from '@lockstep/contract/fields';
+import { ignoreEmpty, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { aliasField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
@@ -19,18 +19,24 @@ import { selectAliasState } from './compared-state.ts';
 const route = createRouteFactory<IdentityFact>();
 const fields = {
   id: textField({ description: 'ID of the alias', default: '' }),
-  name: textField({
-    grantsPolicies: 'indirect',
-    description: 'Name of the user or group in the auth method',
-    default: '',
-    max: nameLengthMax,
-  }),
-  mount_accessor: textField({ grantsPolicies: 'indirect', description: 'Accessor of the auth mount', default: '' }),
-  canonical_id: textField({
-    grantsPolicies: 'indirect',
-    description: 'ID of the entity or group that owns the alias; one is created if omitted',
-    default: '',
-  }),
+  name: ignoreEmpty(
+    textField({
+      grantsPolicies: 'indirect',
+      description: 'Name of the user or group in the auth method',
+      default: '',
+      max: nameLengthMax,
+    }),
+  ),
+  mount_accessor: ignoreEmpty(
+    textField({ grantsPolicies: 'indirect', description: 'Accessor of the auth mount', default: '' }),
+  ),
+  canonical_id: ignoreEmpty(
+    textField({
+      grantsPolicies: 'indirect',
+      description: 'ID of the entity or group that owns the alias; one is created if omitted',
+      default: '',
+    }),
+  ),
   entity_id: aliasField(
     'canonical_id',
     textField({ grantsPolicies: 'indirect', description: 'Deprecated alias of canonical_id', default: '' }),

@@ -2,10 +2,12 @@
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, ignoreEmpty, listField, refuseNull, textField } from '@lockstep/contract/fields';
+import { showOnlyIf } from '@lockstep/contract/form-hints';
 import type { UnsignedSvid } from '@lockstep/contract/implied-login';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { parseBundle, type TrustBundle } from '@lockstep/spiffe/bundle';
 import {
+  buildBundleSourceFormProperties,
   bundleProfiles,
   bundleSourceFields,
   formatBundleSource,
@@ -51,7 +53,11 @@ export const configRoutes: readonly Route<SpiffeauthFact>[] = [
     path: 'config',
     summary: 'Configure the trust domain and its bundle',
     fields: configFields,
-    form: { update: 'merge', common: ['trust_domain', 'profile', 'mount', 'endpoint_url', 'audience'] },
+    form: {
+      update: 'merge',
+      common: ['trust_domain', 'profile', 'mount', 'endpoint_url', 'audience'],
+      properties: { ...showOnlyIf('profile', ['local'], ['mount']), ...buildBundleSourceFormProperties() },
+    },
     handle: writeConfig,
   }),
   route.harmless({

@@ -2,7 +2,7 @@
 import { clusterFileYamlOptions, escapeFields } from '@lockstep/reports/cluster-file';
 import { stringify } from 'yaml';
 import { asObject, asObjectArray, asString, type JsonObject } from '../api/fields.ts';
-import { formatSeconds, isEmptyValue, needsSecretAgain, pickReadableValues } from './draft.ts';
+import { formatSeconds, isEmptyValue, listApplicableFields, needsSecretAgain, pickReadableValues } from './draft.ts';
 import { getResourcePath, type ResourceRef } from './resources.ts';
 import type { Field } from './schema.ts';
 
@@ -47,7 +47,7 @@ export function declareResource(
     field.name in changes
       ? !field.isSensitive || changes[field.name] !== ''
       : hasStoredSecret(field) || (field.name in values && !isDefault(field, values[field.name]));
-  const declared = createForm.fields.filter(isDeclared);
+  const declared = listApplicableFields(createForm, stored, changes).filter(isDeclared);
   // A reference can replace only a whole string, so the file leaves other values that contain secrets unmanaged.
   const withheld = declared.filter(
     ({ name, type, isSecret }) =>

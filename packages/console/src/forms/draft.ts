@@ -102,25 +102,27 @@ export function getInitialInput(field: Field, stored: JsonObject | undefined): I
 export function listApplicableFields(
   { fields }: FormSchema,
   stored: JsonObject | undefined,
-  draft: Draft,
+  draft: JsonObject,
 ): readonly Field[] {
   return fields.filter(({ onlyIf }) => {
     if (onlyIf === undefined) return true;
     const selected = asString(draft[onlyIf.field] ?? stored?.[onlyIf.field])
       .trim()
       .toLowerCase();
-    return selected === '' || selected === onlyIf.value;
+    return selected === '' || onlyIf.values.includes(selected);
   });
 }
 
 /**
- * Returns the values of the applicable fields whose input differs from the initial one.
+ * Returns the values of the applicable fields whose input differs from the initial one. A secret is cleared
+ * together with its indicator.
  *
  * @throws {Error} if an input is invalid, or is empty although its stored value cannot be removed.
  */
 export function collectChanges(form: FormSchema, stored: JsonObject | undefined, draft: Draft): JsonObject {
   return Object.fromEntries(
     listApplicableFields(form, stored, draft).flatMap((field) => {
+      if (isClearedWithIndicator(field, stored, draft)) return [[field.name, '']];
       const input = draft[field.name];
       const isSame = input === undefined || JSON.stringify(input) === JSON.stringify(getInitialInput(field, stored));
       if (isSame) return [];
@@ -128,6 +130,13 @@ export function collectChanges(form: FormSchema, stored: JsonObject | undefined,
       return [[field.name, value === '' && stored !== undefined ? resolveClearedText(field) : value]];
     }),
   );
+}
+
+/** Reports whether the user has cleared the field that a stored secret belongs to, such as an access key's ID. */
+export function isClearedWithIndicator(field: Field, stored: JsonObject | undefined, draft: Draft): boolean {
+  const indicator = draft[field.indicator];
+  if (!field.isSensitive || typeof indicator !== 'string' || indicator.trim() !== '') return false;
+  return Boolean(stored?.[field.indicator]) && !draft[field.name];
 }
 
 /** Returns the value that clears a stored string. Where the server would keep the string, that is its default. */
@@ -149,11 +158,13 @@ export function needsSecretAgain({ update }: FormSchema, field: Field, stored: J
  * @throws {Error} if the write would erase a secret that the user has neither entered nor removed.
  */
 export function buildEditBody(form: FormSchema, stored: JsonObject, changes: JsonObject): JsonObject {
-  if (form.update === 'merge')
-    return {
-      ...pickReadableValues({ ...form, fields: form.fields.filter(({ isRequired }) => isRequired) }, stored),
-      ...changes,
-    };
+  if (form.update === 'merge') {
+    // The server may reset the fields that depend on a selection, as when a SPIFFE profile or trust domain changes.
+    const fields = listApplicableFields(form, stored, changes).filter(
+      ({ isRequired, onlyIf }) => isRequired || onlyIf !== undefined,
+    );
+    return { ...pickReadableValues({ ...form, fields }, stored), ...changes };
+  }
   const lost = form.fields.find((field) => needsSecretAgain(form, field, stored) && !(field.name in changes));
   if (lost !== undefined)
     throw new Error(`Saving replaces the whole configuration. Enter ${formatLabel(lost.name)} again, or remove it.`);

@@ -9,8 +9,8 @@ interface FieldControlProps {
   readonly input: Input;
   /** True if the field had no value when the form was opened, so that the server's default applies. */
   readonly isUnset: boolean;
-  /** For a sensitive field of an existing resource: whether an empty input keeps the stored secret or would lose it. */
-  readonly storedSecret: 'kept' | 'lost' | undefined;
+  /** For a sensitive field of an existing resource: what an empty input does to the stored secret. */
+  readonly storedSecret: 'kept' | 'lost' | 'cleared' | undefined;
   /** For a picker, the text that was typed but not yet added. */
   readonly typed: string;
   readonly onInput: (input: Input) => void;
@@ -81,6 +81,7 @@ function describeField({ field, input, storedSecret }: FieldControlProps): strin
     field.type === 'object' ? 'A JSON object' : '',
     storedSecret === 'kept' ? 'Leave empty to keep the stored value' : '',
     storedSecret === 'lost' ? 'The stored value cannot be read, so enter it again to keep it' : '',
+    storedSecret === 'cleared' ? 'Saving removes the stored value' : '',
   ];
   return notes.filter((note) => note !== '').join('. ');
 }

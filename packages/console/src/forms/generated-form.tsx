@@ -13,6 +13,7 @@ import {
   collectChanges,
   type Draft,
   getInitialInput,
+  isClearedWithIndicator,
   listApplicableFields,
   needsSecretAgain,
   type Input,
@@ -129,13 +130,14 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
     const initial = getInitialInput(field, stored);
     const input = draft[field.name];
     const isKept = field.isSensitive && stored !== undefined && form.update === 'merge';
+    const storedSecret = needsSecretAgain(form, field, stored) ? 'lost' : isKept ? 'kept' : undefined;
     return (
       <FieldControl
         key={field.name}
         field={field}
         input={input === undefined ? initial : input}
         isUnset={initial === ''}
-        storedSecret={needsSecretAgain(form, field, stored) ? 'lost' : isKept ? 'kept' : undefined}
+        storedSecret={isClearedWithIndicator(field, stored, draft) ? 'cleared' : storedSecret}
         typed={typed[field.name] ?? ''}
         onInput={(value) => setInput(field, value)}
         onType={(text) => edit.update((before) => ({ ...before, typed: { ...before.typed, [field.name]: text } }))}

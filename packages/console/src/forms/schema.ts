@@ -19,8 +19,8 @@ export interface Field {
   readonly isSecret: boolean;
   /** True for a stored field that is not sensitive, but that the resource's read does not return. */
   readonly isWriteOnly?: boolean;
-  /** The value that another field must have for this one to have an effect. */
-  readonly onlyIf?: { readonly field: string; readonly value: string } | undefined;
+  /** The values of another field with which this one has an effect. */
+  readonly onlyIf?: { readonly field: string; readonly values: readonly string[] } | undefined;
   readonly isMultiline: boolean;
   /** True for a flag that cannot be turned off once it is on. Only the form that creates a resource has it. */
   readonly isOneWay: boolean;
@@ -205,9 +205,10 @@ function parseForm(mount: string, operation: JsonObject): FormSchema {
   const fields = schemas.map(([name, schema]) => ({
     ...parseField(mount, name, schema),
     isRequired: required.includes(name),
+    // A write that replaces the resource resets an empty choice to its default.
     isKeptIfEmpty:
       schema['x-lockstep-immutable'] === 'always' ||
-      (update === 'merge' && schema['x-lockstep-ignores-empty'] === true),
+      (schema['x-lockstep-ignores-empty'] === true && (update === 'merge' || !('enum' in schema))),
     isCommon: common.length === 0 || common.includes(name),
     indicator: asString(asObject(hints['indicators'])[name]) || `${name}_set`,
   }));
@@ -227,7 +228,7 @@ function parseField(
   const display = asObject(schema['x-vault-displayAttrs']);
   const listsPolicies = schema['x-lockstep-grants-policies'] === 'names' && schema['type'] === 'array';
   const choices = asString(schema['x-lockstep-choices']) || (listsPolicies ? '/sys/policies/acl' : '');
-  const { field, value } = asObject(schema['x-lockstep-only-if']);
+  const { field, values } = asObject(schema['x-lockstep-only-if']);
   return {
     name,
     type: parseFieldType(schema),
@@ -235,7 +236,7 @@ function parseField(
     isSensitive: display['sensitive'] === true,
     isSecret: schema['x-lockstep-secret'] === true,
     isWriteOnly: schema['writeOnly'] === true,
-    onlyIf: field === undefined ? undefined : { field: asString(field), value: asString(value) },
+    onlyIf: field === undefined ? undefined : { field: asString(field), values: asStringArray(values) },
     isMultiline: display['editType'] === 'textarea',
     isOneWay: schema['x-lockstep-immutable'] === 'once-true',
     initial: schema['default'],

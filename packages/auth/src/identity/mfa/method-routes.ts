@@ -1,6 +1,6 @@
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { durationField, type FieldValues, integerField, textField } from '@lockstep/contract/fields';
+import { durationField, type FieldValues, ignoreEmpty, integerField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { readBackFrom } from '@lockstep/contract/form-hints';
@@ -18,11 +18,13 @@ const route = createRouteFactory<IdentityFact>();
 const idField = { method_id: textField({ description: 'ID of the method', default: '', max: mfaNameLengthMax }) };
 /** The settings of a TOTP method. */
 export const totpMethodFields = {
-  method_name: textField({
-    description: 'Unique name, which clients can use instead of the ID',
-    default: '',
-    max: mfaNameLengthMax,
-  }),
+  method_name: ignoreEmpty(
+    textField({
+      description: 'Unique name, which clients can use instead of the ID',
+      default: '',
+      max: mfaNameLengthMax,
+    }),
+  ),
   issuer: textField({ description: 'Name that authenticator apps show', required: true, max: totpNameLengthMax }),
   algorithm: textField({ description: 'Hash algorithm', refusesEmpty: true, oneOf: totpAlgorithms, default: 'SHA1' }),
   digits: integerField({ description: 'Number of digits in a code: 6 or 8', default: 6 }),
