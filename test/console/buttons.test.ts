@@ -187,16 +187,17 @@ browserTest('asks before it closes a tab with unsaved input', async ({ page }) =
   await (await asked).dismiss();
 });
 
-browserTest('keeps restored input based on the state that its author saw', async ({ page, node }) => {
+browserTest('merges restored input with a change that its author has not seen', async ({ page, node }) => {
   await node.data('POST', 'kv1/left', { A: '1', KEY: 'leaked' });
   await open(page, '#/secrets/kv1/left?edit=yes');
   await page.getByLabel('Value of A').fill('2');
   await open(page, '#/access');
   await node.data('POST', 'kv1/left', { A: '1', KEY: 'rotated' });
   await findButton(page, 'Return to unfinished input').click();
-  await findButton(page, 'Save').click();
-  await page.getByRole('alert').getByText('there is a newer change to KEY').waitFor();
+  await page.getByRole('region', { name: 'Conflict' }).getByText('KEY').waitFor();
   expect(await node.data('GET', 'kv1/left')).toEqual({ A: '1', KEY: 'rotated' });
+  await findButton(page, 'Save').click();
+  await expect.poll(() => node.data('GET', 'kv1/left')).toEqual({ A: '2', KEY: 'rotated' });
 });
 
 browserTest('keeps a wrapping token with its operation until the token is used', async ({ page, node }) => {

@@ -217,6 +217,57 @@ browserTest('still asks before it replaces a change after a second, unrelated on
   await page.getByRole('alert').getByText('change to B. Saving again replaces the newer change to A').waitFor();
 });
 
+async function leaveAndReturn(page: Page, whileAway?: () => Promise<void>): Promise<void> {
+  await open(page, '#/tools');
+  await page.getByRole('heading', { name: 'Tools' }).waitFor();
+  await whileAway?.();
+  await findButton(page, 'Return to unfinished input').click();
+  await page.getByText('This form has the input that you left unsaved').waitFor();
+}
+
+browserTest('shows a newer change as soon as it restores the input of a policy', async ({ page, node }) => {
+  const rules = page.getByLabel("The policy's rules");
+  const conflict = page.getByRole('region', { name: 'Conflict' });
+  await send(node, [putPolicy('left', rule('a', 'read'))]);
+  await open(page, '#/access/policy/left');
+  await rules.fill(rule('a', 'read') + rule('b', 'read'));
+  await leaveAndReturn(page);
+  expect(await conflict.count()).toBe(0);
+  await leaveAndReturn(page, () => send(node, [putPolicy('left', rule('a', 'read') + rule('c', 'deny'))]));
+  expect(await conflict.innerText()).toContain('+ path "c"');
+  expect(await rules.inputValue()).toBe(rule('a', 'read') + rule('c', 'deny') + rule('b', 'read'));
+});
+
+browserTest('shows a newer change as soon as it restores invalid input', async ({ page, node }) => {
+  const path = 'auth/userpass/users/left';
+  await send(node, [['POST', path, { password: 'made-up' }]]);
+  await open(page, '#/access/method/userpass/users/left');
+  await page.getByText(/^More settings/).click();
+  await page.getByLabel('Token num uses').fill('many');
+  await leaveAndReturn(page, () => send(node, [['POST', path, { token_ttl: '2h' }]]));
+  expect(await page.getByRole('region', { name: 'Conflict' }).innerText()).toContain('token_ttl');
+  await page.getByText(/^More settings/).click();
+  expect(await page.getByLabel('Token num uses').inputValue()).toBe('many');
+  await page.getByLabel('Token num uses').fill('3');
+  await findButton(page, 'Save').click();
+  await page.getByRole('alert').getByText('there is a newer change to Token TTL').waitFor();
+});
+
+browserTest("does not merge restored input with the page's older read", async ({ page, node }) => {
+  const declare = (env: JsonObject): Promise<void> => send(node, [['POST', 'sys/services/web-dev-app', { env }]]);
+  await send(node, [['POST', 'sys/teams/web', {}]]);
+  await declare({ KEY: 'secret/web/dev/old#key' });
+  await open(page, '#/services/web-dev-app');
+  await findButton(page, 'Edit').click();
+  await page.getByLabel('Path 1').fill('secret/web/dev/mine#key');
+  await declare({ A: 'secret/web/dev/theirs#key', KEY: 'secret/web/dev/old#key' });
+  await findButton(page, 'Save').click();
+  await page.getByText('Not saved: there is a newer change to A').waitFor();
+  await page.keyboard.press('Escape');
+  await findButton(page, 'Edit').click();
+  expect(await page.getByLabel('Variable 1').inputValue()).toBe('A');
+});
+
 interface Button extends Case {
   readonly label: string;
   /** The dialog's button, or undefined if there is no dialog. */

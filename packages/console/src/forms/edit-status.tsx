@@ -14,7 +14,7 @@ interface EditStatusProps<Stored, Input> {
  * agreed to undo the other person's change.
  */
 export function EditStatus<Stored, Input>({ edit, renderChanges }: EditStatusProps<Stored, Input>): JSX.Element {
-  const { conflict, base, isDirty } = edit;
+  const { conflict, isDirty } = edit;
   const [isRestored, setRestored] = useState(isDirty);
   if (isRestored && !isDirty) setRestored(false);
   const clearError = useContext(ClearErrorContext);
@@ -27,7 +27,7 @@ export function EditStatus<Stored, Input>({ edit, renderChanges }: EditStatusPro
       {isRestored ? <p class="waiting">This form has the input that you left unsaved.</p> : null}
       {conflict === undefined ? null : (
         <section class="conflict" aria-label="Conflict">
-          {renderChanges(conflict.before, base)}
+          {renderChanges(conflict.before, conflict.after)}
           {conflict.conflicts.length === 0 ? null : (
             <label key={conflict} class="option">
               <input type="checkbox" required />

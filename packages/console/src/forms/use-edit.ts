@@ -1,5 +1,5 @@
-import { useState } from 'preact/hooks';
-import type { Seen } from '../api/precondition.ts';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import type { Seen, SeenState } from '../api/precondition.ts';
 import { isAlreadyCreated, isStale, hasStatus } from '../api/request.ts';
 import { useDraft } from './use-draft.ts';
 
@@ -34,8 +34,10 @@ export interface Edit<Stored, Input> {
   readonly base: Stored;
   readonly input: Input;
   readonly isDirty: boolean;
-  /** Present after a save was refused because `before` had changed into `base`. */
-  readonly conflict: { readonly before: Stored; readonly conflicts: readonly string[] } | undefined;
+  /** Present once a refused save, or the return to unsaved input, has shown that `before` has changed into `after`. */
+  readonly conflict:
+    | { readonly before: Stored; readonly after: Stored; readonly conflicts: readonly string[] }
+    | undefined;
   readonly update: (change: (input: Input) => Input) => void;
   readonly discard: () => void;
   /** Calls `write`, which must send the state as its precondition. After a conflict, merges the input and throws. */
@@ -44,11 +46,14 @@ export interface Edit<Stored, Input> {
 
 interface Pending<Stored, Input> extends Pick<Edit<Stored, Input>, 'input' | 'conflict'> {
   readonly base: Seen<Stored>;
+  /** The page's own read at the time of the last merge. It is not newer than `base`. */
+  readonly outdated?: SeenState;
 }
 
 /**
  * Edits a stored object. The input is kept together with the state on which it is based, and that state changes only
- * when the user is shown the new one. A later value of `seen` is therefore ignored.
+ * when the user is shown the new one. A later value of `seen` is therefore ignored. Restored input is merged with the
+ * first one, because the page's other buttons name its state.
  */
 export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edit<Stored, Input> {
   const { read, toInput, merge, keepNewer } = options;
@@ -56,13 +61,35 @@ export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edi
   const draft = useDraft<Pending<Stored, Input>>(options.draftKey);
   const getPending = (): Pending<Stored, Input> =>
     draft.get() ?? { base: opened, input: toInput(opened.value), conflict: undefined };
-  const rebase = (latest: Seen<Stored>): never => {
+  const mergeWith = (latest: Seen<Stored>): Merged<Input> => {
     const { base, input: entered, conflict } = getPending();
     const { input, theirs, ...merged } = merge(base.value, entered, latest.value);
     // The input still replaces what it replaced after an earlier refusal.
     const conflicts = [...new Set([...(conflict?.conflicts ?? []), ...merged.conflicts])];
-    draft.set({ base: latest, input, conflict: { before: conflict?.before ?? base.value, conflicts } });
+    draft.set({
+      base: latest,
+      input,
+      conflict: { before: conflict?.before ?? base.value, after: latest.value, conflicts },
+      outdated: options.seen.state,
+    });
     setOpened(latest);
+    return { input, theirs, conflicts };
+  };
+  const mergeRestoredInput = (): void => {
+    const restored = draft.get();
+    if (restored === undefined || opened.state.tokens.length === 0 || opened.state === restored.outdated) return;
+    const { base, conflict } = restored;
+    try {
+      // Two tokens for the same state differ, so the values are compared.
+      if (merge(base.value, toInput(base.value), opened.value).theirs.length > 0) mergeWith(opened);
+    } catch {
+      // Invalid input cannot be merged. It keeps its state, so the save of the corrected input is refused and merged.
+      draft.set({ ...restored, conflict: { before: base.value, conflicts: [], ...conflict, after: opened.value } });
+    }
+  };
+  useLayoutEffect(mergeRestoredInput, []);
+  const rebase = (latest: Seen<Stored>): never => {
+    const { theirs, conflicts } = mergeWith(latest);
     const outcome =
       conflicts.length === 0
         ? 'The form now has that change and your input'
