@@ -200,3 +200,23 @@ browserTest('tells a login link that is not valid from one that was not checked'
   await page.getByText('broken').waitFor();
   expect(await page.getByRole('heading').innerText()).toBe('This login link could not be checked');
 });
+
+browserTest("asks before it fixes a SPIFFE engine's trust domain and parent", async ({ page, node }) => {
+  await node.client.write('sys/mounts/fleet', { type: 'spiffe' });
+  await open(page, '#/engines/fleet/config');
+  await page.getByLabel('Trust domain').fill('example.org');
+  expect(await page.getByLabel('Parent', { exact: true }).isVisible()).toBe(true);
+  await findButton(page, 'Save').click();
+  expect(await findDialog(page).innerText()).toContain('"example.org" and the parent "self" cannot be changed');
+  expect(await node.client.status('GET', 'fleet/config')).toBe(404);
+  await findButton(findDialog(page), 'Create').click();
+  await page.getByRole('heading', { name: 'fleet/' }).waitFor();
+});
+
+browserTest('reports no fetch for a SPIFFE login with a local bundle', async ({ page, node: { client: root } }) => {
+  await root.write('sys/auth/spiffe', { type: 'spiffe' });
+  await root.write('auth/spiffe/config', { trust_domain: 'example.org', profile: 'local', mount: 'fleet' });
+  await open(page, '#/access/method/spiffe/config');
+  await page.getByLabel('Trust domain').waitFor();
+  expect(await page.locator('main').innerText()).not.toMatch(/Bundle fetched|the status/);
+});

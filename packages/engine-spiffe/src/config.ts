@@ -64,7 +64,12 @@ export const configRoutes: readonly Route<SpiffeFact>[] = [
     path: 'config',
     summary: 'Configure the trust domain',
     fields: configFields,
-    form: { update: 'merge', common: ['trust_domain', 'key_lifetime', 'bundle_refresh_hint'] },
+    form: {
+      update: 'merge',
+      common: ['trust_domain', 'parent', 'key_lifetime', 'bundle_refresh_hint'],
+      creationEffect:
+        'The trust domain "{trust_domain}" and the parent "{parent}" cannot be changed later. Other values need another mount.',
+    },
     handle: withBundleEvent(writeConfig),
   }),
   route.harmless({

@@ -99,11 +99,13 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
     return await editResource(request, resource, { value: stored, precondition }, values.changes);
   };
   const create = async (name: string, changes: JsonObject): Promise<ApiResponse> => {
+    const formatValue = (key: string): string =>
+      asString(changes[key] ?? type.createForm.fields.find((field) => field.name === key)?.creationDefault);
     if (type.creationEffect !== '')
       await confirmImpact({
         label: 'Create',
         question: `Create ${getResourcePath({ type, name })}?`,
-        children: type.creationEffect.replaceAll(/\{(\w+)\}/g, (_, field: string) => asString(changes[field])),
+        children: type.creationEffect.replaceAll(/\{(\w+)\}/g, (_, field: string) => formatValue(field)),
       });
     const response = createResource(request, { type, name }, changes);
     return await (type.returnsOnlyCopy ? keepPageOpen(response) : response);

@@ -19,7 +19,7 @@ export function ResourceStatus(props: {
 }): JSX.Element | null {
   const path = getResourcePath(props.resource);
   if ('waiting_for' in props.stored) return <PolledStatus path={path} View={CertificateStatus} />;
-  if ('last_fetch_error' in props.stored && props.stored['profile'] !== 'static')
+  if ('last_fetch_error' in props.stored && asString(props.stored['endpoint_url']) !== '')
     return <PolledStatus path={path} View={FederationStatus} />;
   return null;
 }
