@@ -10,6 +10,9 @@ const password = 'made-up';
 const appRules = `path "kv2/*" { capabilities = ["list"] }
 path "kv2/data/team/*" { capabilities = ["read"] }`;
 
+const signerMount = { type: 'pki', config: { max_lease_ttl: '87600h' } };
+const signerRoot = { common_name: 'Signer', key_type: 'ec', ttl: '87600h' };
+
 const browserTest = setUpTwoUsers(async (node) => {
   await node.data('POST', 'sys/auth/userpass', { type: 'userpass' });
   await node.data('POST', 'sys/policies/acl/app', { policy: appRules });
@@ -211,8 +214,8 @@ browserTest('asks before a key becomes exportable, and does not pretend to undo 
 });
 
 browserTest("keeps the signer with the rest of the CA guide's input", async ({ page, node }) => {
-  await node.data('POST', 'sys/mounts/signer', { type: 'pki' });
-  await node.data('POST', 'signer/root/generate/internal', { common_name: 'Signer', key_type: 'ec' });
+  await node.data('POST', 'sys/mounts/signer', signerMount);
+  await node.data('POST', 'signer/root/generate/internal', signerRoot);
   await open(page, '#/setup/ca?mount=signed');
   await findButton(page, 'Continue').click();
   await page.getByLabel('Signed by').selectOption('signer');
@@ -224,6 +227,26 @@ browserTest("keeps the signer with the rest of the CA guide's input", async ({ p
   await findButton(page, 'Continue').click();
   await page.getByLabel('Allowed domains', { exact: true }).waitFor();
   expect((await node.data('GET', 'signed/issuer/default'))['ca_chain']).toHaveLength(2);
+});
+
+browserTest("checks an intermediate's name first, and shows a failure after its import", async ({ page, node }) => {
+  await node.data('POST', 'sys/mounts/upper', signerMount);
+  await node.data('POST', 'upper/root/generate/internal', signerRoot);
+  await open(page, '#/setup/ca?mount=named');
+  await findButton(page, 'Continue').click();
+  await page.getByLabel('Signed by').selectOption('upper');
+  await page.getByLabel('Common name').fill('Named');
+  await page.getByText(/^More settings/).click();
+  await page.getByLabel('Issuer name').fill('Acme Issuing CA');
+  await findButton(page, 'Continue').click();
+  await page.getByRole('alert').getByText('Issuer name must be').waitFor();
+  expect((await node.call('GET', 'named/keys?list=true')).status).toBe(404);
+
+  await page.route('**/v1/named/issuer/*', (route) => route.fulfill({ status: 400, json: { errors: ['broken'] } }));
+  await page.getByLabel('Issuer name').fill('acme-issuing');
+  await findButton(page, 'Continue').click();
+  await page.getByText('This mount already has a CA.').waitFor();
+  expect(await page.getByRole('alert').innerText()).toMatch(/The CA was imported, but .* failed: broken/);
 });
 
 browserTest("continues the CA guide with another person's new CA", async ({ page, node }) => {
@@ -281,9 +304,8 @@ browserTest('does not offer to delete a policy that does not exist', async ({ pa
 });
 
 browserTest('offers only signers that have a CA, and leaves no key after a failed signing', async ({ page, node }) => {
-  for (const path of ['empty', 'parent']) await node.data('POST', `sys/mounts/${path}`, { type: 'pki' });
-  const createRoot = (): Promise<unknown> =>
-    node.data('POST', 'parent/root/generate/internal', { common_name: 'Parent', key_type: 'ec' });
+  for (const path of ['empty', 'parent']) await node.data('POST', `sys/mounts/${path}`, signerMount);
+  const createRoot = (): Promise<unknown> => node.data('POST', 'parent/root/generate/internal', signerRoot);
   await createRoot();
   await open(page, '#/setup/ca?mount=child');
   await findButton(page, 'Continue').click();
@@ -370,9 +392,11 @@ for (const leavesPage of [false, true])
       await open(page, '#/access');
       await page.getByText('Token capabilities').waitFor();
       await findButton(page, 'Return to unfinished input').click();
+    } else {
+      await findButton(page, 'Save').click();
+      await page.getByRole('alert').getByText('Not saved: there is a newer change to').waitFor();
     }
-    await findButton(page, 'Save').click();
-    await page.getByRole('alert').getByText('Not saved: there is a newer change to').waitFor();
+    await page.getByRole('region', { name: 'Conflict' }).getByText('key_lifetime').waitFor();
     expect(await page.getByLabel('Key lifetime').inputValue()).toBe('48h');
     expect(await page.getByLabel('Bundle refresh hint').inputValue()).toBe('7m');
     await page.getByLabel('Replace the newer change').check();

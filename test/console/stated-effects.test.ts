@@ -1,10 +1,12 @@
 // Tests that a question names what its action does, and that a page reports what a save has not stored.
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Locator, Page } from 'playwright-core';
 import { expect, onTestFinished } from 'vitest';
 import { enablePublicCa, toZone } from '../integration/api/public-ca/public-ca.fixture.ts';
+import type { TestClient } from '../support/test-client.ts';
 import { createCa, findButton, open, setUpTwoUsers } from './two-users.ts';
 
 const awsConfig = {
@@ -155,4 +157,56 @@ browserTest('reports an intermediate CA that its parent has revoked', async ({ p
   await page.getByText('the CA of child/ is revoked').waitFor();
   await open(page, '#/certificates/child/issuers');
   await page.getByText('revoked, and still the default').first().waitFor();
+});
+
+async function openCaGuide(page: Page, mount: string): Promise<void> {
+  await open(page, `#/setup/ca?mount=${mount}`);
+  await findButton(page, 'Continue').click();
+  await page.getByLabel('Common name').fill(mount);
+  await page.getByLabel('Key type').selectOption('ec');
+}
+
+/** Submits the CA guide's form, and returns the expiry of the new CA. */
+async function generateCa(page: Page, root: TestClient, mount: string): Promise<Date> {
+  await findButton(page, 'Continue').click();
+  await page.getByLabel('Allowed domains', { exact: true }).waitFor();
+  return new X509Certificate(await root.read<string>(`${mount}/cert/ca`, 'data.certificate')).validToDate;
+}
+
+const countDaysUntil = (time: Date): number => Math.round((time.getTime() - Date.now()) / 86_400_000);
+
+browserTest('generates no root with a shorter lifetime than the CA guide states', async ({ page, node }) => {
+  const root = node.client;
+  await root.write('sys/mounts/plain', { type: 'pki' });
+  await openCaGuide(page, 'plain');
+  await findButton(page, 'Continue').click();
+  await page.getByRole('alert').getByText('plain/ allows a TTL of at most 768h, not 87600h').waitFor();
+  expect(await page.getByLabel('Signed by').innerText()).toContain('a root CA, for at most 768h');
+  expect(await root.status('GET', 'plain/issuers?list=true')).toBe(404);
+  await root.write('sys/mounts/plain/tune', { max_lease_ttl: '87600h' });
+  expect(countDaysUntil(await generateCa(page, root, 'plain'))).toBe(3_650);
+});
+
+browserTest('generates no intermediate with a shorter lifetime than the CA guide states', async ({ page, node }) => {
+  const root = node.client;
+  await root.write('sys/mounts/brief', { type: 'pki' });
+  await root.write('brief/root/generate/internal', { common_name: 'Brief', key_type: 'ec' });
+  await openCaGuide(page, 'below');
+  await page.getByLabel('Signed by').selectOption('brief');
+  await findButton(page, 'Continue').click();
+  await page.getByRole('alert').getByText('brief/ allows a TTL of at most 768h, not 43800h').waitFor();
+  await root.write('sys/mounts/brief/tune', { max_lease_ttl: '87600h' });
+  const refreshed = page.waitForResponse('**/v1/sys/internal/help/below/**');
+  await findButton(page, 'Continue').click();
+  await page.getByRole('alert').getByText('beyond the expiration of the CA certificate').waitFor();
+  await refreshed;
+  await page.getByLabel('TTL', { exact: true }).fill('30d');
+  expect(countDaysUntil(await generateCa(page, root, 'below'))).toBe(30);
+});
+
+browserTest('generates a CA that expires at "Not after" in the CA guide', async ({ page, node }) => {
+  await openCaGuide(page, 'dated');
+  await toggleMoreSettings(page);
+  await page.getByLabel('Not after', { exact: true }).fill('2099-01-01T00:00:00Z');
+  expect(await generateCa(page, node.client, 'dated')).toEqual(new Date('2099-01-01T00:00:00Z'));
 });

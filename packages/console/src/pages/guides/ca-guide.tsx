@@ -1,11 +1,13 @@
+import { tryParseDuration } from '@lockstep/contract/duration';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { asString, asStringArray, type JsonObject } from '../../api/fields.ts';
-import { listMounts } from '../../api/mounts.ts';
+import { asNumber, asString, asStringArray, type JsonObject } from '../../api/fields.ts';
+import { listMounts, type Mount } from '../../api/mounts.ts';
 import type { Permissions } from '../../api/permissions.ts';
 import { encodePath, isStale, type Requester, readState } from '../../api/request.ts';
 import { useSession } from '../../api/session.ts';
 import { toApiError, useQuery } from '../../api/use-query.ts';
+import { ErrorMessage } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import type { ClusterFileEntry } from '../../forms/cluster-file.ts';
 import { GeneratedForm, type SubmittedValues } from '../../forms/generated-form.tsx';
@@ -16,10 +18,12 @@ import { buildLink } from '../../router.ts';
 import { IssueCertificateDialog } from '../issue-certificate.tsx';
 import { advance, Guide, initialProgress, MountStep, type Progress, ResourceStep } from './steps.tsx';
 import type { Precondition, SeenState } from '../../api/precondition.ts';
-import { isEmptyValue } from '../../forms/draft.ts';
+import { formatSeconds, isEmptyValue } from '../../forms/draft.ts';
 
 const rootTtl = '87600h';
 const intermediateTtl = '43800h';
+/** The limit of a mount whose `max_lease_ttl` is zero. */
+const systemMaxTtlSeconds = 768 * 3_600;
 const rolePresets = { allow_subdomains: 'true', max_ttl: '720h' };
 
 /** Guides the user from an empty mount to a CA with a role that issues certificates. */
@@ -86,25 +90,32 @@ async function readAuthorityOptions(
 ): Promise<{
   readonly hasCa: boolean;
   readonly state: SeenState;
+  readonly mounts: readonly Mount[];
   readonly signers: readonly string[];
   readonly form: FormSchema;
 }> {
   // The state is read first, so that it is never newer than the list.
   const state = await readState(request, `${encodePath(mount)}/config/issuers`, signal);
+  const mounts = await listMounts(request, 'secret', signal);
   const [issuers, signers, form] = await Promise.all([
     listEntries(request, `${mount}/issuers`, signal),
-    listSigners(request, permissions, signal),
+    listSigners(request, permissions, mounts, signal),
     readRouteForm(request, `${mount}/root/generate/internal`, signal),
   ]);
   const fields = form.fields
     .filter(({ name }) => !omittedFields.includes(name))
     .map((field) => ({ ...field, isRequired: field.name === 'common_name' }));
-  return { hasCa: issuers.length > 0, state, signers, form: { ...form, fields } };
+  return { hasCa: issuers.length > 0, state, mounts, signers, form: { ...form, fields } };
 }
 
 /** Lists the mounts whose default issuer has a key, and which the user may ask to sign an intermediate CA. */
-async function listSigners(request: Requester, { can }: Permissions, signal: AbortSignal): Promise<readonly string[]> {
-  const candidates = (await listMounts(request, 'secret', signal)).filter(
+async function listSigners(
+  request: Requester,
+  { can }: Permissions,
+  mounts: readonly Mount[],
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const candidates = mounts.filter(
     ({ type, path }) => type === 'pki' && can(`${path}/root/sign-intermediate`, 'update'),
   );
   const signers = await Promise.all(
@@ -124,41 +135,40 @@ function AuthorityStep(props: {
   const { mount } = progress;
   const { request, permissions } = useSession();
   const [options, refresh] = useQuery(mount, (signal) => readAuthorityOptions(request, permissions, mount, signal));
-  const [isPreceded, setPreceded] = useState(false);
-  const withTtl = ({ changes, choice: signer }: SubmittedValues): JsonObject => ({
-    ttl: signer === '' ? rootTtl : intermediateTtl,
-    ...changes,
-  });
+  const [failure, setFailure] = useState('');
+  const withTtl = ({ changes, choice: signer }: SubmittedValues): JsonObject =>
+    'not_after' in changes ? changes : { ttl: signer === '' ? rootTtl : intermediateTtl, ...changes };
   const declare = (values: SubmittedValues): ClusterFileEntry => ({
     section: 'pki',
     name: mount,
     fields: { common_name: '', ...withTtl(values), ...(values.choice === '' ? {} : { issuer: values.choice }) },
   });
   const submit = async (values: SubmittedValues, state: SeenState): Promise<void> => {
+    const fields = withTtl(values);
+    requireValidIssuerName(asString(fields['issuer_name']));
+    requireAllowedTtl(await listMounts(request, 'secret'), values.choice || mount, asString(fields['ttl']));
     try {
-      await generateCa(request, { mount, signer: values.choice, state }, withTtl(values));
+      await generateCa(request, { mount, signer: values.choice, state }, fields);
       onDone(advance(progress, declare(values)));
     } catch (cause) {
+      // If the mount has a CA now, the refresh removes the form together with its error.
+      setFailure(
+        isStale(cause) ? 'Your CA was not generated, because another one has been added.' : toApiError(cause).message,
+      );
       // A failed signing also changes the mount's state, because it adds and deletes a key.
       refresh();
+      const issuers = await listEntries(request, `${mount}/issuers`).catch(() => []);
+      if (issuers.length > 0) return;
       if (!isStale(cause)) throw cause;
-      if ((await listEntries(request, `${mount}/issuers`)).length === 0)
-        throw new Error("No CA was generated, because this mount's issuers have changed. Try again.", {
-          cause,
-        });
-      setPreceded(true);
+      throw new Error("No CA was generated, because this mount's issuers have changed. Try again.", { cause });
     }
   };
   return (
     <QueryResult query={options} resource="the CA">
-      {({ hasCa, state, signers, form }) =>
+      {({ hasCa, state, mounts, signers, form }) =>
         hasCa ? (
           <>
-            {isPreceded ? (
-              <p class="error" role="alert">
-                Your CA was not generated, because another one has been added.
-              </p>
-            ) : null}
+            <ErrorMessage text={failure} />
             <p>This mount already has a CA.</p>
             <button type="button" onClick={() => onDone(advance(progress))}>
               Continue
@@ -168,6 +178,7 @@ function AuthorityStep(props: {
           <>
             <p>
               The private key never leaves the cluster. Without a TTL, a root lasts ten years and an intermediate five.
+              The mount that signs must allow that TTL, and an intermediate must not outlive its issuer.
             </p>
             <GeneratedForm
               draftKey={`${mount} CA`}
@@ -175,8 +186,11 @@ function AuthorityStep(props: {
               selection={{
                 label: 'Signed by',
                 choices: [
-                  { value: '', label: 'Itself: a root CA' },
-                  ...signers.map((path) => ({ value: path, label: `${path}/: an intermediate CA` })),
+                  { value: '', label: `Itself: a root CA${describeLimit(mounts, mount, rootTtl)}` },
+                  ...signers.map((path) => ({
+                    value: path,
+                    label: `${path}/: an intermediate CA${describeLimit(mounts, path, intermediateTtl)}`,
+                  })),
                 ],
               }}
               submitLabel="Continue"
@@ -187,6 +201,35 @@ function AuthorityStep(props: {
         )
       }
     </QueryResult>
+  );
+}
+
+/** Returns the maximum TTL of the mount at `path`, if it is less than `ttl`. */
+function findExceededLimit(mounts: readonly Mount[], path: string, ttl: string): string | undefined {
+  const settings = mounts.find((mount) => mount.path === path)?.settings;
+  const maxSeconds = asNumber(settings?.['max_lease_ttl']) || systemMaxTtlSeconds;
+  return (tryParseDuration(ttl) ?? 0) > maxSeconds ? formatSeconds(maxSeconds) : undefined;
+}
+
+function describeLimit(mounts: readonly Mount[], path: string, defaultTtl: string): string {
+  const limit = findExceededLimit(mounts, path, defaultTtl);
+  return limit === undefined ? '' : `, for at most ${limit}`;
+}
+
+/** Refuses a TTL that the server would shorten, because the CA would expire earlier than the guide has said. */
+function requireAllowedTtl(mounts: readonly Mount[], path: string, ttl: string): void {
+  const limit = findExceededLimit(mounts, path, ttl);
+  if (limit === undefined) return;
+  throw new Error(
+    `No CA was generated: ${path}/ allows a TTL of at most ${limit}, not ${ttl}. Raise "Max lease TTL" in its mount settings, or enter a shorter TTL.`,
+  );
+}
+
+/** Applies the server's rule in advance, because an intermediate CA gets its name only after its import. */
+function requireValidIssuerName(name: string): void {
+  if (name !== 'default' && /^(\w([\w.-]{0,126}\w)?)?$/.test(name)) return;
+  throw new Error(
+    'Issuer name must be at most 128 letters, digits and _, with - and . only within. It must not be "default".',
   );
 }
 
@@ -216,7 +259,7 @@ async function generateCa(
     },
     state,
   );
-  const signing = { ...subject, csr: data['csr'], format: 'pem_bundle' };
+  const signing = { ...subject, csr: data['csr'], format: 'pem_bundle', enforce_leaf_not_after_behavior: true };
   const signed = await post(`${signer}/root/sign-intermediate`, signing).catch(async (cause: unknown) => {
     const keyPath = `${mount}/key/${asString(data['key_id'])}`;
     await deleteUnusedKey(request, keyPath).catch(() => {
@@ -230,8 +273,13 @@ async function generateCa(
     certificate: asString(signed.data['certificate']),
   });
   const [issuer = ''] = asStringArray(imported.data['imported_issuers']);
-  await post(`${mount}/config/issuers`, { default: issuer });
-  if (issuer_name !== undefined) await post(`${mount}/issuer/${issuer}`, { issuer_name });
+  try {
+    await post(`${mount}/config/issuers`, { default: issuer });
+    if (issuer_name !== undefined) await post(`${mount}/issuer/${issuer}`, { issuer_name });
+  } catch (cause) {
+    const problem = 'The CA was imported, but making it the default issuer or naming it failed';
+    throw new Error(`${problem}: ${toApiError(cause).message}`, { cause });
+  }
 }
 
 /** Deletes the key of a request that was not signed. The server refuses to delete a key that an issuer uses. */
