@@ -21,7 +21,10 @@ export async function describeLowerSecretLimit(
   // As in Vault, the larger limit applies.
   const resolveLimit = (own: JsonObject): number =>
     Math.max(asNumber(own['max_versions']), mountLimit ?? 0) || retainedVersionsDefault;
-  const limit = resolveLimit(changes);
+  // Without the secret's own limit, the mount's applies. An unknown one may be as low as 1.
+  const isUnknown =
+    mountLimit === undefined && asNumber(changes['max_versions']) === 0 && asNumber(stored['max_versions']) > 0;
+  const limit = isUnknown ? 1 : resolveLimit(changes);
   if (limit >= resolveLimit(stored)) return undefined;
   // Version numbers sort in ascending order, and the next write adds one version.
   const versions = Object.entries(asObject(stored['versions']));
@@ -31,6 +34,8 @@ export async function describeLowerSecretLimit(
     .map(([number]) => number);
   if (lost.length === 0) return undefined;
   const named = lost.length === 1 ? `version ${lost[0]}` : `versions ${lost[0]} to ${lost.at(-1)}`;
+  if (isUnknown)
+    return `The mount's limit then applies. You may not read it, and it may be lower. The secret's next write or rollback may permanently destroy ${named}.`;
   const condition = mountLimit === undefined ? ', unless its mount has a higher limit' : '';
   return `The secret then keeps only ${formatCount(limit, 'version')}${condition}. Its next write or rollback permanently destroys ${named}.`;
 }

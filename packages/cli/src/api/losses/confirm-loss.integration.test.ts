@@ -110,6 +110,20 @@ test('asks if the token cannot read what it would replace', async () => {
   expect(await ask('kv put old/kv/app user=c', 'no', terminal)).toEqual(askedOnce(1, 'any other fields'));
 });
 
+test("asks before it clears a secret's limit if the token cannot read the mount's", async () => {
+  for (const value of [1, 2]) await root.write('secret/data/limited', { data: { value } });
+  const { token } = await grantPolicy(
+    root,
+    'limiter',
+    'path "secret/metadata/*" { capabilities = ["read", "update"] }',
+  );
+  const terminal = { environment: { VAULT_TOKEN: token } };
+  const line = 'kv metadata put --max-versions=0 secret/limited';
+  expect(await ask(line, 'no', terminal)).toEqual(notAsked);
+  await root.write('secret/metadata/limited', { max_versions: 10 });
+  expect(await ask(line, 'no', terminal)).toEqual(askedOnce(1, 'may be lower'));
+});
+
 test('apply asks before it lowers a limit', async () => {
   const file = join(node.folder, 'limit.json');
   writeFileSync(file, JSON.stringify({ objects: { 'secret/config': { max_versions: 1 } } }));

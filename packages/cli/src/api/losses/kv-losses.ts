@@ -35,17 +35,20 @@ export async function describeLowerSecretLimit(target: LossTarget): Promise<stri
   const config = await inspectPath(target, 'config');
   const mountLimit = typeof config === 'object' ? readLimit(config) : 0;
   const resolveLimit = (own: number): number => Math.max(own, mountLimit) || retainedVersionsDefault;
-  const limit = resolveLimit(requested);
-  const action = `keep only ${formatCount(limit, 'version')} of ${target.mount}${target.name}`;
-  if (before === 'denied') return `${action}, so that its next write destroys any others`;
+  // Without the secret's own limit, the mount's applies. An unknown one may be as low as 1.
+  const isUnknown = config === 'denied' && requested === 0 && (before === 'denied' || readLimit(before) > 0);
+  const limit = isUnknown ? 1 : resolveLimit(requested);
+  const secret = target.mount + target.name;
+  const action = isUnknown
+    ? `apply the mount's limit on versions, which you may not read and which may be lower, to ${secret}, so that its next write may destroy`
+    : `keep only ${formatCount(limit, 'version')} of ${secret}, so that its next write destroys`;
+  if (before === 'denied') return `${action} ${isUnknown ? 'versions' : 'any others'}`;
   if (limit >= resolveLimit(readLimit(before))) return undefined;
   // Version numbers sort in ascending order, and the next write adds one version.
   const versions = Object.values(getObjectField(before, 'versions') ?? {});
   const pruned = versions.slice(0, Math.max(0, versions.length + 1 - limit));
   const lostCount = pruned.filter((version) => isJsonObject(version) && version['destroyed'] !== true).length;
-  return lostCount === 0
-    ? undefined
-    : `${action}, so that its next write destroys ${formatCount(lostCount, 'version')}`;
+  return lostCount === 0 ? undefined : `${action} ${formatCount(lostCount, 'version')}`;
 }
 
 function readLimit(settings: JsonObject): number {
