@@ -1,6 +1,13 @@
 import { decodeText } from '@lockstep/client/text-decoding';
-import { toEditableSecret } from '@lockstep/service/editable-secret';
-import { describeExpansion, type EnvFile, ExpansionError, parseEnvFile } from '@lockstep/service/env-file/parse';
+import { selectHoldingReferences } from '@lockstep/contract/field-references';
+import { isReference, resolveEditableSecret, toEditableSecret } from '@lockstep/service/editable-secret';
+import {
+  describeExpansion,
+  type EnvFile,
+  ExpansionError,
+  hasValues,
+  parseEnvFile,
+} from '@lockstep/service/env-file/parse';
 import { envFileLengthMax } from '@lockstep/service/limits';
 import type { JSX } from 'preact';
 import { useId, useState } from 'preact/hooks';
@@ -19,7 +26,7 @@ interface MergedEnvFile {
 
 /**
  * Adds the variables of a `.env` file to a secret's fields. A field that is not a string keeps its type if its text is
- * unchanged.
+ * unchanged, and a field keeps its reference if that expands to the file's value.
  *
  * @param fields - In the form of `toEditableSecret`, like the result.
  * @param storesReferences - False for a version 1 mount.
@@ -27,12 +34,25 @@ interface MergedEnvFile {
 export function mergeEnvFile(fields: JsonObject, text: string, storesReferences: boolean): MergedEnvFile {
   const file = parsePastedFile(text);
   if (file.variables.size === 0) throw new Error('The text has no line of the form NAME=value.');
+  if (!hasValues(file)) throw new Error('The text has no value. Put a name before a single value, as in NAME=value.');
   const changed = [...file.variables].filter(
     ([name, value]) => typeof fields[name] === 'string' || JSON.stringify(fields[name]) !== value,
   );
   const references = storesReferences ? file.references : {};
   const added = toEditableSecret({ fields: Object.fromEntries(changed), references });
-  return { fields: { ...fields, ...added }, notes: describeExpansion({ ...file, references }) };
+  const merged = keepHoldingReferences(fields, { ...fields, ...added });
+  return { fields: merged, notes: describeExpansion({ ...file, references }) };
+}
+
+/** Restores each reference of `before` that `after` replaces with its expansion. */
+function keepHoldingReferences(before: JsonObject, after: JsonObject): JsonObject {
+  const replaced = Object.entries(before).flatMap(([name, field]) =>
+    isReference(field) && !isReference(after[name]) ? [[name, field.$reference] as const] : [],
+  );
+  if (replaced.length === 0) return after;
+  const { fields } = resolveEditableSecret(after);
+  const holding = selectHoldingReferences({ fields, references: Object.fromEntries(replaced) });
+  return { ...after, ...Object.fromEntries(Object.keys(holding).map((name) => [name, before[name]])) };
 }
 
 function parsePastedFile(text: string): EnvFile {

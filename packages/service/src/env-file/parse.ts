@@ -97,6 +97,14 @@ export function parseEnvFile(content: string, literalNames: readonly string[] = 
   return { variables, expanded, references: Object.fromEntries(references), renamed, ...notes };
 }
 
+/**
+ * Reports whether a file can stand for a secret's fields. Empty input, as from a failed pipeline, would erase the
+ * secret. One word in base64 would become a field's name, which is not masked.
+ */
+export function hasValues({ variables }: EnvFile): boolean {
+  return variables.size > 1 || [...variables.values()].some((value) => !/^=?$/.test(value));
+}
+
 function createTooLongError(name: string): SyntaxError {
   return new SyntaxError(`the references of ${name} expand to over 1 MiB`);
 }

@@ -7,7 +7,13 @@ import { describeReserved } from '@lockstep/service/delivery/reserved-variables'
 import { toVariableName } from '@lockstep/service/delivery/variables';
 import { listReservedNames } from '@lockstep/service/env-file/format';
 import { DopplerExportError } from '@lockstep/service/env-file/doppler-export';
-import { describeExpansion, type EnvFile, ExpansionError, parseEnvFile } from '@lockstep/service/env-file/parse';
+import {
+  describeExpansion,
+  type EnvFile,
+  ExpansionError,
+  hasValues,
+  parseEnvFile,
+} from '@lockstep/service/env-file/parse';
 import { envFileLengthMax } from '@lockstep/service/limits';
 import { Option } from 'commander';
 import type { CommandSession } from '../../program/command.ts';
@@ -113,11 +119,6 @@ Write the values in the file, or store them as they are written with this option
 function startsLikeYaml(text: string): boolean {
   const first = text.split('\n').find((line) => !/^\s*(?:#|$)/.test(line)) ?? '';
   return /^(?:---|[\w.-]+:)(?:\s|$)/.test(first);
-}
-
-/** Empty input, as from a failed pipeline, would erase the secret. One word in base64 would become a field's name. */
-function hasValues({ variables }: EnvFile): boolean {
-  return variables.size > 1 || [...variables.values()].some((value) => !/^=?$/.test(value));
 }
 
 /** Editors end a line, and an API key with a line end fails in ways that are hard to diagnose. */
