@@ -6,6 +6,7 @@ import {
   listGrantedNames,
   listKvMounts,
   listSecretFolder,
+  parseKvMounts,
   readSecret,
 } from './kv.ts';
 import { hasStatus } from './request.ts';
@@ -28,6 +29,8 @@ export interface SearchResult {
   readonly nameOnlyCount: number;
   /** Folders that the token may not list. Only a complete name, or one that a policy mentions, is found in them. */
   readonly unlisted: readonly string[];
+  /** False if a mount may be hidden from the token. */
+  readonly hasAllMounts: boolean;
 }
 
 export interface SearchRequest {
@@ -86,7 +89,21 @@ export async function findSecrets(
     isTruncated: isFull(search),
     nameOnlyCount: search.nameOnlyCount,
     unlisted: [...search.unlisted].sort(),
+    hasAllMounts: scope === undefined ? await includesAllMounts(session, mounts, signal) : mounts.length > 0,
   };
+}
+
+/** Returns false if the token may not list all mounts. */
+async function includesAllMounts(session: Session, mounts: readonly KvMount[], signal: AbortSignal): Promise<boolean> {
+  if (!session.permissions.can('sys/mounts', 'read')) return false;
+  const paths = new Set(mounts.map(({ path }) => path));
+  try {
+    const { data } = await session.request('sys/mounts', { signal });
+    return parseKvMounts(data).every(({ path }) => paths.has(path));
+  } catch (error) {
+    if (hasStatus(error, 403)) return false;
+    throw error;
+  }
 }
 
 /** Removes what comes with a pasted path: the spaces around it, and a leading `/` or `/v1/`. */
@@ -107,22 +124,40 @@ async function searchFolder(search: Search, place: Folder): Promise<void> {
   const { mount, folder } = place;
   if (!search.session.permissions.can(buildKvPolicyPath(mount, 'metadata', folder), 'list'))
     return await searchUnlistedFolder(search, place);
-  const needles = search.spellings.map((spelling) => removePrefix(spelling, `${mount.path}/`));
+  const needles = listNeedles(search, mount);
   // The server searches neither a version 1 mount nor for an empty text.
   if (!mount.isVersioned || needles.includes('')) return await searchListing(search, place);
-  try {
-    let nameOnlyCount = 0;
-    // Each spelling examines the same secrets.
-    for (const needle of needles) nameOnlyCount = Math.max(nameOnlyCount, await searchOnServer(search, place, needle));
-    search.nameOnlyCount += nameOnlyCount;
-  } catch (error) {
-    if (!hasStatus(error, 403)) throw error;
-    await searchListing(search, place);
+  let nameOnlyCount = 0;
+  for (const needle of needles) {
+    const count = await searchOnServer(search, place, needle).catch((error: unknown) =>
+      hasStatus(error, 403) ? undefined : Promise.reject(error),
+    );
+    if (count === undefined) return await searchListing(search, place);
+    // Each needle examines the same secrets.
+    nameOnlyCount = Math.max(nameOnlyCount, count);
   }
+  search.nameOnlyCount += nameOnlyCount;
 }
 
-/** Searches a folder with its subfolders. Returns the number of secrets that were searched only by name. */
-async function searchOnServer(search: Search, { mount, folder }: Folder, needle: string): Promise<number> {
+/** Returns the texts to look for in a mount. The start of a spelling may belong to the mount's path or to a name. */
+function listNeedles({ spellings }: Search, mount: KvMount): readonly string[] {
+  return [...new Set(spellings.flatMap((spelling) => [removeMountPath(spelling, mount), spelling]))];
+}
+
+/** Removes the longest start of `text` with which the mount's path ends, ignoring case. */
+function removeMountPath(text: string, mount: KvMount): string {
+  const path = `${mount.path}/`.toLowerCase();
+  if (text.includes('/') && path.includes(text.toLowerCase())) return '';
+  for (let end = Math.min(text.length, path.length); end > 0; end--)
+    if (path.endsWith(text.slice(0, end).toLowerCase())) return text.slice(end);
+  return text;
+}
+
+/**
+ * Searches a folder with its subfolders. Returns the number of secrets that were searched only by name, or undefined if
+ * the server has ignored the search, as the source Vault of a migration does.
+ */
+async function searchOnServer(search: Search, { mount, folder }: Folder, needle: string): Promise<number | undefined> {
   const { session, signal } = search;
   let nameOnlyCount = 0;
   let after: string | undefined;
@@ -131,7 +166,9 @@ async function searchOnServer(search: Search, { mount, folder }: Folder, needle:
     const response = await session
       .request(buildKvApiPath(mount, 'metadata', folder), { query, signal, showsOwnWarnings: true })
       .catch((error: unknown) => (hasStatus(error, 404) ? undefined : Promise.reject(error)));
-    const data = response?.data ?? {};
+    if (response === undefined) break;
+    const { data } = response;
+    if (!('searched' in data)) return undefined;
     for (const name of asStringArray(data['keys'])) {
       const [entry] = Object.entries(asObject(asObject(asObject(data['key_info'])[name])['custom_metadata']));
       addIfMatching(search, { mount: mount.path, name: folder + name, matchedMetadata: entry?.join(' ') ?? '' });
@@ -153,9 +190,11 @@ async function searchListing(search: Search, place: Folder): Promise<void> {
     const options = { signal, limit: namesPerPage, after };
     const { names, isListed } = await listSecretFolder(session, place.mount, place.folder, options);
     if (!isListed) return await searchUnlistedFolder(search, place);
+    // The source Vault ignores `limit` and `after`, and returns all names each time.
+    if (names.at(-1) === after) return;
     visitNames(search, place, names, true);
     if (place.mount.isVersioned) search.nameOnlyCount += names.filter((name) => !name.endsWith('/')).length;
-    after = names.at(namesPerPage - 1);
+    after = names.length === namesPerPage ? names.at(-1) : undefined;
   } while (after !== undefined && !isFull(search));
 }
 
@@ -167,10 +206,11 @@ async function searchUnlistedFolder(search: Search, place: Folder): Promise<void
   visitNames(search, place, names, false);
   if (patterns.length === 0 || search.triedFolderCount === triedFoldersMax) return;
   search.triedFolderCount += 1;
-  for (const spelling of search.spellings) {
-    const name = folder + removePrefix(removePrefix(spelling, `${mount.path}/`), folder);
-    if (await isReadable(search, mount, name))
-      search.found.set(`${mount.path}/${name}`, { mount: mount.path, name, matchedMetadata: '', isConfirmed: true });
+  for (const needle of listNeedles(search, mount)) {
+    const name = folder + removePrefix(needle, folder);
+    const match = { mount: mount.path, name, matchedMetadata: '', isConfirmed: true };
+    if (isMatching(search, match) && (await isReadable(search, mount, name)))
+      search.found.set(`${mount.path}/${name}`, match);
   }
 }
 
@@ -184,12 +224,16 @@ function visitNames(search: Search, { mount, folder }: Folder, names: readonly s
 /** The server compares the text without the mount's path, so its matches are checked too. */
 function addIfMatching(search: Search, match: Omit<SecretMatch, 'isConfirmed'>, isConfirmed = true): void {
   const path = `${match.mount}/${match.name}`;
-  const isMatching = search.spellings.some((spelling) =>
+  if (isMatching(search, match) && !search.found.has(path)) search.found.set(path, { ...match, isConfirmed });
+}
+
+function isMatching({ spellings }: Search, match: Omit<SecretMatch, 'isConfirmed'>): boolean {
+  const path = `${match.mount}/${match.name}`;
+  return spellings.some((spelling) =>
     [spelling.includes('/') ? path : match.name, match.matchedMetadata].some((text) =>
       text.toLowerCase().includes(spelling.toLowerCase()),
     ),
   );
-  if (isMatching && !search.found.has(path)) search.found.set(path, { ...match, isConfirmed });
 }
 
 function removePrefix(text: string, prefix: string): string {

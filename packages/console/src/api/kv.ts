@@ -27,7 +27,12 @@ export interface SecretVersion {
 
 export async function listKvMounts(session: Session, signal?: AbortSignal): Promise<readonly KvMount[]> {
   const { data } = await session.request('sys/internal/ui/mounts', { signal });
-  return Object.entries(asObject(data['secret'])).flatMap(([path, info]) => {
+  return parseKvMounts(asObject(data['secret']));
+}
+
+/** Selects the KV mounts of a response that has each mount under its path. */
+export function parseKvMounts(byPath: JsonObject): readonly KvMount[] {
+  return Object.entries(byPath).flatMap(([path, info]) => {
     const mount = asObject(info);
     const type = asString(mount['type']);
     if (type !== 'kv' && type !== 'generic') return [];

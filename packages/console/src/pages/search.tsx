@@ -50,9 +50,10 @@ function Matches({
   isTruncated,
   nameOnlyCount,
   unlisted,
+  hasAllMounts,
   text,
 }: SearchResult & { readonly text: string }): JSX.Element {
-  const isComplete = nameOnlyCount === 0 && unlisted.length === 0;
+  const isComplete = nameOnlyCount === 0 && unlisted.length === 0 && hasAllMounts;
   return (
     <>
       <p class="muted" role="status">
@@ -65,6 +66,7 @@ function Matches({
           that your policies name.
         </p>
       )}
+      {hasAllMounts ? null : <p class="muted">Only the mounts that you may use were searched.</p>}
       {nameOnlyCount === 0 ? null : (
         <p class="muted">The custom metadata of {formatCount(nameOnlyCount, 'secret')} was not searched.</p>
       )}
