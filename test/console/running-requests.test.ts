@@ -79,6 +79,22 @@ memberTest('takes no text that a running save would discard', async ({ page }) =
   await findButton(page, 'Edit metadata').waitFor();
 });
 
+browserTest('saves nothing while "Copy from" reads, and keeps nothing after "Cancel"', async ({ page, node }) => {
+  await node.data('POST', 'kv2/data/race/dev', { data: { A: '1', B: '2' } });
+  await node.data('POST', 'kv2/data/race/production', { data: { A: '1' } });
+  await open(page, '#/environments/kv2%2Frace%2Fdev/kv2%2Frace%2Fproduction');
+  const add = findButton(page, 'Add B to kv2/race/production');
+  await add.click();
+  const release = await holdRequest(page, 'kv2/data/race/dev?*', () => findButton(page, 'Copy from dev').click());
+  expect.soft(await findButton(page, 'Save').isDisabled()).toBe(true);
+  await findButton(page, 'Cancel').click();
+  const read = page.waitForEvent('requestfinished', (request) => request.url().includes('data/race/dev'));
+  release();
+  await read;
+  await add.click();
+  expect(await page.getByLabel('Value of B').inputValue()).toBe('');
+});
+
 memberTest('names no option of the CLI when a write would break a service', async ({ page }) => {
   await open(page, '#/secrets/secret/shop/dev/orders?edit=yes');
   await findButton(page, 'Remove PORT').click();

@@ -194,6 +194,42 @@ browserTest('asks before it leaves the old password in a URL', async (page) => {
   });
 });
 
+browserTest('offers only the choices that apply to an old password', async (page) => {
+  await call('POST', 'sys/mounts/dashed', { type: 'kv-v2' });
+  await call('POST', 'dashed/data/app', { data: { 'db-password': 'first', URL: 'db://app:first@db' } });
+  await open(page, '#/secrets/dashed/app?edit=yes');
+  await page.getByLabel('Value of db-password').fill('second');
+  await press(page, 'Save as version 2');
+  await page.getByLabel('Keep the old value there').waitFor();
+  expect.soft(await page.getByRole('radio').count()).toBe(1);
+  await page.getByLabel('Value of URL').fill('db://app:second@db');
+  await page.getByRole('row', { name: /^URL .* changed/ }).waitFor();
+  expect.soft(await page.getByRole('radio').count()).toBe(0);
+  await press(page, 'Save as version 2');
+  await page.getByRole('link', { name: 'Edit' }).waitFor();
+});
+
+browserTest('keeps a reference that holds for a pasted value, and names one that does not', async (page) => {
+  await call('POST', 'sys/mounts/exported', { type: 'kv-v2' });
+  const kept = { URL: 'db://app:${KEY}@db', DSN: '${URL}/a', MIRROR: '${DSN}' };
+  await call('POST', 'exported/data/app', { data: { KEY: 'first' }, references: { ...kept, OLD: '${KEY}' } });
+  await open(page, '#/secrets/exported/app?edit=yes');
+  await press(page, 'Paste .env');
+  await page.getByLabel('Content').fill('KEY=next\nURL=db://app:next@db\nMIRROR=db://app:next@db/a\nOLD=other');
+  await press(page, 'Import');
+  await page.getByRole('row', { name: /^OLD .* changed/ }).waitFor();
+  expect
+    .soft(await page.getByText('the reference in').allInnerTexts())
+    .toEqual([expect.stringMatching(/OLD is removed/)]);
+  await press(page, 'Save as version 2');
+  await page.getByRole('link', { name: 'Edit' }).click();
+  expect((await call('GET', 'exported/data/app?references=true')).references).toEqual(kept);
+  await page.getByLabel('Value of MIRROR').fill('db://app:next@db/a');
+  await page.getByText('the reference in MIRROR is changed').waitFor();
+  expect(await page.getByText('Unsaved changes: none').count()).toBe(0);
+  await press(page, 'Cancel');
+});
+
 for (const type of ['kv', 'kv-v2'])
   browserTest(`keeps the changes of both writers in a ${type} mount`, async (page) => {
     await call('POST', `sys/mounts/${type}`, { type });

@@ -341,6 +341,20 @@ describe("a developer with only her team's policy", () => {
     await write('secret/rollback/shop/orders', { version: 1 });
   });
 
+  browserTest('fills a required field that a write has emptied', async (page) => {
+    await write('secret/data/shop/emptied', { data: { key: 'made-up' } });
+    await write('sys/services/shop-emptied', { owner: 'shop', runs_on: job, env: { KEY: 'secret/shop/emptied#key' } });
+    await write('secret/data/shop/emptied', { data: { key: '' }, options: { force: true } });
+    await logInAsOwner(page);
+    await follow(page, 'shop-emptied');
+    await press(page, 'Add the field: secret/shop/emptied');
+    await page.getByLabel('Value of key').fill('made-up-new');
+    await press(page, 'Save');
+    await page.getByText('The check found nothing missing').waitFor({ timeout: 10_000 });
+    expect(await readSecret('shop/emptied')).toEqual({ key: 'made-up-new' });
+    await node.data('DELETE', 'sys/services/shop-emptied');
+  });
+
   browserTest('does not replace a field that someone has added meanwhile, also in a narrow window', async (page) => {
     await write('sys/services/shop-race', { owner: 'shop', runs_on: job, env: { KEY: 'secret/shop/race#key' } });
     await page.setViewportSize({ width: 360, height: 700 });

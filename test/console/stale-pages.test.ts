@@ -4,6 +4,8 @@ import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { prepareNamespace } from '../integration/workloads/services/team.fixture.ts';
+import { grantPolicy } from '../support/tenants.fixture.ts';
+import { logIn, logOut } from './browser.ts';
 import { findButton, open, setUpTwoUsers } from './two-users.ts';
 
 type Call = readonly [method: string, path: string, body?: JsonObject];
@@ -137,6 +139,36 @@ const editors: readonly Editor[] = [
     saved: { data: { A: 'made-up-new', D: '' } },
   },
   {
+    name: 'a secret with other custom metadata',
+    given: [put('labelled', { A: '1' })],
+    hash: '#/secrets/kv2/labelled?edit=yes',
+    input: ['Value of A', '2'],
+    theirs: [['POST', 'kv2/metadata/labelled', { custom_metadata: { owner: 'shop' } }]],
+    path: 'kv2/data/labelled',
+    shown: 'metadata has changed',
+    saved: { data: { A: '2' } },
+  },
+  {
+    name: 'a secret that was written with the same fields',
+    given: [put('same', { A: '1' })],
+    hash: '#/secrets/kv2/same?edit=yes',
+    input: ['Value of A', '2'],
+    theirs: [put('same', { A: '1' })],
+    path: 'kv2/data/same',
+    shown: 'Version 2 was written with the same fields',
+    saved: { data: { A: '2' } },
+  },
+  {
+    name: 'a secret that gained a reference',
+    given: [put('linked', { A: '1', B: '1' })],
+    hash: '#/secrets/kv2/linked?edit=yes',
+    input: ['Value of A', '2'],
+    theirs: [['POST', 'kv2/data/linked', { data: { A: '1' }, references: { B: '${A}' } }]],
+    path: 'kv2/data/linked',
+    shown: 'the reference in B is added',
+    saved: { data: { A: '2', B: '2' } },
+  },
+  {
     name: 'an unversioned secret',
     given: [['POST', 'kv1/app', { A: '1' }]],
     hash: '#/secrets/kv1/app?edit=yes',
@@ -204,6 +236,20 @@ for (const editor of editors)
     await conflict.waitFor({ state: 'detached' });
     expect(await read(node, editor.path)).toEqual(expect.objectContaining(editor.saved));
   });
+
+browserTest('names the newer version of a secret that the user may not read', async ({ page, node }) => {
+  await send(node, [put('blind', { A: '1' })]);
+  const policy = rule('kv2/data/blind', 'update') + rule('kv2/metadata/blind', 'read');
+  await logOut(page);
+  await open(page, '#/secrets/kv2/blind?edit=yes');
+  await logIn(page, (await grantPolicy(node.client, 'blind', policy)).token);
+  await page.getByLabel('Field', { exact: true }).fill('B');
+  await page.getByLabel('Replace the fields that I cannot see').check();
+  await send(node, [put('blind', { A: '2' })]);
+  await findButton(page, /^Save/).click();
+  const conflict = await page.getByRole('region', { name: 'Conflict' }).innerText();
+  expect(conflict).toContain('Version 2 was written. You may not read it.');
+});
 
 browserTest('still asks before it replaces a change after a second, unrelated one', async ({ page, node }) => {
   await send(node, [put('busy', { A: '1', B: '1' })]);

@@ -1,7 +1,13 @@
+import type { ReferringSecret } from '@lockstep/contract/field-references';
 import { isJsonObject } from '@lockstep/contract/json';
-import { describeStaleCopies, findStaleCopies, followStaleCopies } from '@lockstep/contract/stale-copies';
+import {
+  describeStaleCopies,
+  findStaleCopies,
+  followStaleCopies,
+  type StaleCopy,
+} from '@lockstep/contract/stale-copies';
 import { listEditFollowers, resolveEditableSecret, toEditableSecret } from '@lockstep/service/editable-secret';
-import { mergeEdit } from '@lockstep/service/field-changes';
+import { classifyFieldChange, listChangedFields, mergeEdit } from '@lockstep/service/field-changes';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { JsonObject } from '../api/fields.ts';
@@ -106,6 +112,7 @@ export function SecretEditor(props: EditProps): JSX.Element {
         </span>
       </header>
       {props.isNameTaken ? <p class="verdict late">This secret already exists. Saving changes it.</p> : null}
+      <DeletedVersionNotice secret={edit.base} />
       {!isReadable ? (
         <p class="verdict no">
           You may not read this secret. If it exists, saving replaces all of its fields, including those that you do not
@@ -124,6 +131,16 @@ export function SecretEditor(props: EditProps): JSX.Element {
   );
 }
 
+/** Warns that a save follows a deleted version. Renders nothing if the secret is live or has no version. */
+export function DeletedVersionNotice({ secret }: { readonly secret: SecretValue }): JSX.Element | null {
+  if (secret.isLive || secret.version === 0) return null;
+  return (
+    <p class="waiting">
+      The latest version is {secret.isDestroyed === true ? 'destroyed' : 'deleted'}. The new one has only these fields.
+    </p>
+  );
+}
+
 interface SaveFormProps extends EditProps {
   readonly edit: Edit<SecretValue, SecretInput>;
   readonly children: JSX.Element;
@@ -139,11 +156,25 @@ function SaveForm(props: SaveFormProps): JSX.Element {
   const [refusal, setRefusal] = useState<{ readonly attempt: string; readonly force: boolean }>();
   const force = refusal?.attempt === attempt ? refusal.force : undefined;
   const [stale, setStale] = useState<{ readonly summary: string; readonly action?: 'follow' | 'keep' }>();
+  const findCopies = (secret: ReferringSecret<unknown>): readonly StaleCopy[] =>
+    findStaleCopies(resolveEditableSecret(base.fields).fields, secret);
+  /** Returns the choices for the copies that stopped a save, while the input still has them. */
+  const listCopyActions = (): readonly ('follow' | 'keep')[] => {
+    if (stale === undefined) return [];
+    try {
+      const copies = findCopies(resolveEditableSecret(parseInput(edit.input), base.fields));
+      if (describeStaleCopies(copies) !== stale.summary) return [];
+      return copies.every(({ template }) => template !== undefined) ? ['follow', 'keep'] : ['keep'];
+    } catch {
+      // `UnsavedChanges` reports invalid input.
+      return [];
+    }
+  };
   /** Returns what a save would write. `undecided` describes the stale copies on which the user has not decided. */
   const planWrite = (): { readonly value: JsonObject; readonly undecided?: string } => {
     const edited = parseInput(edit.input);
     const secret = resolveEditableSecret(edited, base.fields);
-    const copies = findStaleCopies(resolveEditableSecret(base.fields).fields, secret);
+    const copies = findCopies(secret);
     if (copies.length === 0) return { value: edited };
     const summary = describeStaleCopies(copies);
     if (stale?.summary !== summary || stale.action === undefined) return { value: edited, undecided: summary };
@@ -162,7 +193,7 @@ function SaveForm(props: SaveFormProps): JSX.Element {
     const { value, undecided } = planWrite();
     if (undecided !== undefined) {
       setStale({ summary: undecided });
-      throw new Error(`Not saved: ${undecided}. Choose what to do with it, and save again.`);
+      throw new Error(`Not saved: ${undecided}. Correct it or select an option, and save again.`);
     }
     try {
       await writeSecret(session, mount, name, {
@@ -192,7 +223,7 @@ function SaveForm(props: SaveFormProps): JSX.Element {
       onSubmit={() => edit.save(write)}
     >
       {children}
-      <EditStatus edit={edit} renderChanges={renderSecretChanges} />
+      <EditStatus edit={edit} renderChanges={isReadable ? renderSecretChanges : renderUnreadableChanges} />
       {isReadable ? <UnsavedChanges before={base.fields} getValue={() => planWrite().value} /> : null}
       {replacesUnseen ? (
         <label class="option">
@@ -202,7 +233,7 @@ function SaveForm(props: SaveFormProps): JSX.Element {
       ) : null}
       {stale === undefined
         ? null
-        : (['follow', 'keep'] as const).map((action) => (
+        : listCopyActions().map((action) => (
             <label key={action} class="option">
               <input
                 type="radio"
@@ -227,12 +258,52 @@ export const toSeen = (secret: SecretValue): Seen<SecretValue> => ({ value: secr
 
 /** Shows what another person has done to a secret. */
 export function renderSecretChanges(before: SecretValue, after: SecretValue): JSX.Element {
+  const isDeleted = before.isLive && !after.isLive;
+  const isSame = listChangedFields(toEditableSecret(before), toEditableSecret(after)).length === 0;
+  if (isSame && !isDeleted) return <p>{describeOtherChange(before, after)}</p>;
   return (
     <>
-      {before.isLive && !after.isLive ? (
-        <p>The secret has been deleted. Saving makes it readable again, with only your fields.</p>
-      ) : null}
-      <FieldDiff title="Newer changes" headings={['Before', 'Now']} before={before.fields} after={after.fields} />
+      {isDeleted ? <p>The secret has been deleted. Saving makes it readable again, with only your fields.</p> : null}
+      <SecretDiff title="Newer changes" headings={['Before', 'Now']} before={before} after={after} />
+    </>
+  );
+}
+
+/** Describes a change that affects no field. */
+function describeOtherChange(before: SecretValue, after: SecretValue): string {
+  if (after.version > before.version)
+    return `Version ${after.version} was written ${after.isLive ? 'with the same fields' : 'and deleted'}.`;
+  return "The secret's metadata has changed. Its fields are the same.";
+}
+
+function renderUnreadableChanges(before: SecretValue, after: SecretValue): JSX.Element {
+  if (after.version > before.version) return <p>Version {after.version} was written. You may not read it.</p>;
+  return <p>The secret or its metadata has changed. You may not read its fields.</p>;
+}
+
+interface SecretDiffProps {
+  readonly title: string;
+  readonly headings: readonly [before: string, after: string];
+  readonly before: ReferringSecret<unknown>;
+  readonly after: ReferringSecret<unknown>;
+}
+
+/** Shows the values that differ, and names the fields whose references differ, which a value does not show. */
+function SecretDiff({ title, headings, before, after }: SecretDiffProps): JSX.Element {
+  const names = listChangedFields(before.references, after.references).filter(
+    (name) => Object.hasOwn(before.fields, name) && Object.hasOwn(after.fields, name),
+  );
+  const hasOnlyReferences = names.length > 0 && listChangedFields(before.fields, after.fields).length === 0;
+  return (
+    <>
+      {hasOnlyReferences ? null : (
+        <FieldDiff title={title} headings={headings} before={before.fields} after={after.fields} />
+      )}
+      {names.map((name) => (
+        <p key={name} class="muted">
+          {title}: the reference in {name} is {classifyFieldChange(before.references, after.references, name)}
+        </p>
+      ))}
     </>
   );
 }
@@ -246,14 +317,14 @@ function UnsavedChanges({
 }): JSX.Element {
   try {
     const edited = getValue();
-    const after = resolveEditableSecret(edited, before).fields;
+    const after = resolveEditableSecret(edited, before);
     const followers = listEditFollowers(before, edited);
     return (
       <>
-        <FieldDiff
+        <SecretDiff
           title="Unsaved changes"
           headings={['Now', 'After saving']}
-          before={resolveEditableSecret(before).fields}
+          before={resolveEditableSecret(before)}
           after={after}
         />
         {followers.length === 0 ? null : <p class="muted">These fields follow the change: {followers.join(', ')}</p>}

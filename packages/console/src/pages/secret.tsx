@@ -1,6 +1,6 @@
 import { listReferencedNames } from '@lockstep/service/editable-secret';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { hasStatus } from '../api/request.ts';
 import type { JsonObject } from '../api/fields.ts';
 import {
@@ -52,8 +52,16 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
   const isEditing = query.has('edit');
   // The editor compares with the latest version, which is the one that it replaces.
   const version = isEditing || !mount.isVersioned ? undefined : Number(query.get('version') ?? 0) || undefined;
-  const { history, value, refresh, reload } = useSecret(mount, name, version, isEditing);
+  const { history, value, refresh: readAgain, reload } = useSecret(mount, name, version, isEditing);
+  // A save is reported only until the next edit or change.
   const [isSaved, setSaved] = useState(false);
+  useLayoutEffect(() => {
+    if (isEditing) setSaved(false);
+  }, [isEditing]);
+  const refresh = (): void => {
+    setSaved(false);
+    readAgain();
+  };
   if (history.kind === 'loading' || value.kind === 'loading') return <LoadingIndicator resource="the secret" />;
   if (history.kind === 'failed') return <ApiErrorNotice error={history.error} resource="this secret" />;
   const info = history.value;
@@ -69,14 +77,13 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
         name={name}
         secret={secret ?? { fields: {}, references: {}, version: info.current, isLive: true, state: info.state }}
         isReadable={secret !== undefined}
-        isNameTaken={query.get('edit') === 'new' && secret?.isLive === true}
+        isNameTaken={query.get('edit') === 'new' && (secret?.isLive === true || (secret?.version ?? info.current) > 0)}
         onDone={() => {
           setSaved(true);
           reload();
           navigate(secretLink);
         }}
         onCancel={() => {
-          setSaved(false);
           if (exists) navigate(secretLink);
           else window.history.back();
         }}

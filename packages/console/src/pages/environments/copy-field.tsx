@@ -15,8 +15,8 @@ interface CopyFieldProps {
   readonly rows: readonly Row[];
   readonly sources: readonly ComparedValue[];
   readonly target: Pick<ComparedValue, 'mount' | 'path'>;
-  /** Receives the field in the form of `toEditableSecret`. */
-  readonly onCopy: (fields: JsonObject) => void;
+  /** Receives the running read of the field, in the form of `toEditableSecret`. */
+  readonly onCopy: (fields: Promise<JsonObject>) => Promise<void>;
 }
 
 /** Buttons that fill in a field from another environment. A value is read only when its button is selected. */
@@ -24,7 +24,7 @@ export function CopyFieldButtons({ field, rows, sources, target, onCopy }: CopyF
   const session = useSession();
   const [copied, setCopied] = useState<{ readonly row: Row | undefined; readonly note: string }>();
   const isUnchanged = rows.some(({ key, text }) => key === field && text === copied?.row?.text);
-  const copy = async (source: ComparedValue): Promise<void> => {
+  const read = async (source: ComparedValue): Promise<JsonObject> => {
     setCopied(undefined);
     const { fields, references, version } = await findSecret(session, source.mount, source.path);
     if (!Object.hasOwn(fields, field)) throw new Error(`${source.label} no longer has the field ${field}.`);
@@ -34,18 +34,18 @@ export function CopyFieldButtons({ field, rows, sources, target, onCopy }: CopyF
       throw new Error(`Nothing was copied, because ${field} follows ${others}. Enter its value or reference here.`);
     }
     const value = toEditableSecret({ fields: { [field]: fields[field] }, references: {} });
-    onCopy(value);
     const isExposed = isOpen(session, source) === true && isOpen(session, target) === false;
     setCopied({
       row: secretToRows(value)[0],
       note: `Filled in from version ${version} in ${source.label}.${isExposed ? ' Every member can read that source.' : ''}`,
     });
+    return value;
   };
   return (
     <>
       <div class="buttons">
         {sources.map((source) => (
-          <ActionButton key={source.label} onAction={() => copy(source)}>
+          <ActionButton key={source.label} onAction={() => onCopy(read(source))}>
             Copy from {source.label}
           </ActionButton>
         ))}

@@ -1,10 +1,10 @@
 import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import type { JSX } from 'preact';
-import { useLayoutEffect } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { buildKvPolicyPath, type KvMount, findSecret, type SecretValue, writeSecret } from '../../api/kv.ts';
 import { useSession } from '../../api/session.ts';
 import { ActionForm, Dialog } from '../../components/forms.tsx';
-import { SecretRows, renderSecretChanges, toSeen } from '../edit-secret.tsx';
+import { DeletedVersionNotice, SecretRows, renderSecretChanges, toSeen } from '../edit-secret.tsx';
 import { type Row, rowsToSecret, secretToRows } from '../secret-rows.ts';
 import type { JsonObject } from '../../api/fields.ts';
 import type { Seen } from '../../api/precondition.ts';
@@ -71,7 +71,7 @@ export interface MissingFields {
   /** An empty value does not satisfy a service, so it is refused by default. */
   readonly allowsEmpty?: true;
   /** Renders controls that fill in fields. */
-  readonly renderSources?: (rows: readonly Row[], fill: (fields: JsonObject) => void) => JSX.Element;
+  readonly renderSources?: (rows: readonly Row[], fill: (fields: Promise<JsonObject>) => Promise<void>) => JSX.Element;
 }
 
 type AddSecretDialogProps = MissingFields & { readonly onDone: () => void; readonly onClose: () => void };
@@ -109,6 +109,24 @@ function AddFieldsForm(props: AddSecretDialogProps & { readonly secret: SecretVa
   useLayoutEffect(() => {
     document.querySelector<HTMLElement>(`dialog[open] ${missing.length > 0 ? 'textarea' : 'input'}`)?.focus();
   }, []);
+  // A save must wait for a field that is being read, and a closed form must not get a draft from it.
+  const [readCount, setReadCount] = useState(0);
+  const isClosed = useRef(false);
+  useLayoutEffect(
+    () => () => {
+      isClosed.current = true;
+    },
+    [],
+  );
+  const fill = async (read: Promise<JsonObject>): Promise<void> => {
+    setReadCount((count) => count + 1);
+    try {
+      const fields = await read;
+      if (!isClosed.current) edit.update((rows) => secretToRows({ ...rowsToSecret(rows), ...fields }));
+    } finally {
+      setReadCount((count) => count - 1);
+    }
+  };
   // Unlike a patch, a write needs no `patch` capability.
   const write = async ({ value: stored, state }: Seen<SecretValue>): Promise<void> => {
     const added = rowsToSecret(edit.input);
@@ -120,8 +138,9 @@ function AddFieldsForm(props: AddSecretDialogProps & { readonly secret: SecretVa
     const before = toEditableSecret(stored);
     // The form cannot be submitted until the user has agreed to replace these.
     const replaced = edit.conflict?.conflicts ?? [];
+    const isFilled = (value: unknown): boolean => value !== null && (value !== '' || props.allowsEmpty === true);
     const existing = names.find(
-      (name) => Object.hasOwn(before, name) && before[name] !== null && !replaced.includes(name),
+      (name) => Object.hasOwn(before, name) && isFilled(before[name]) && !replaced.includes(name),
     );
     if (existing !== undefined)
       throw new Error(`The secret already has the field "${existing}". To change it, edit the secret.`);
@@ -138,18 +157,14 @@ function AddFieldsForm(props: AddSecretDialogProps & { readonly secret: SecretVa
     edit.discard();
     onClose();
   };
-  const isDeleted = !edit.base.isLive && edit.base.version > 0;
   return (
-    <ActionForm submitLabel="Save" onCancel={cancel} onSubmit={() => edit.save(write)}>
-      <p class={isDeleted ? 'waiting' : 'muted'}>
-        {isDeleted
-          ? 'The latest version is deleted. The new one has only these fields.'
-          : 'If the secret exists, it keeps its other fields.'}
-      </p>
+    <ActionForm submitLabel="Save" isReady={readCount === 0} onCancel={cancel} onSubmit={() => edit.save(write)}>
+      <DeletedVersionNotice secret={edit.base} />
+      {edit.base.isLive || edit.base.version === 0 ? (
+        <p class="muted">If the secret exists, it keeps its other fields.</p>
+      ) : null}
       <SecretRows mount={mount} rows={edit.input} onChange={(rows) => edit.update(() => rows)} />
-      {props.renderSources?.(edit.input, (fields) =>
-        edit.update((rows) => secretToRows({ ...rowsToSecret(rows), ...fields })),
-      )}
+      {props.renderSources?.(edit.input, fill)}
       <EditStatus edit={edit} renderChanges={renderSecretChanges} />
     </ActionForm>
   );
