@@ -154,6 +154,27 @@ browserTest('reads nothing from a version 1 mount, and marks a destroyed secret'
   expect(await readRows(page)).toContain('TOKEN Present Not KV 2 Destroyed');
 });
 
+browserTest('lists the secrets again when it checks their keys again', async (page) => {
+  await root.write('secret/data/later/one/a', { data: { KEY: value } });
+  await compare(page, 'secret/later/one, secret/later/two');
+  await page.getByRole('button', { name: 'Add KEY to secret/later/two/a' }).click();
+  await root.write('secret/data/later/one/b', { data: { NEW: value } });
+  await page.getByRole('button', { name: 'Save' }).click();
+  await page.getByRole('row', { name: 'KEY Present Present' }).waitFor();
+  expect(await readVerdict(page)).toMatch(/^1 of 2 keys is missing/);
+});
+
+browserTest('names the mounts and namespaces that it did not search', async (page) => {
+  await root.write('sys/mounts/unversioned', { type: 'kv' });
+  for (const stage of ['dev', 'live']) await root.write(`sys/namespaces/eu-${stage}`, {});
+  await page.route('**/v1/eu-dev/**', (route) => route.fulfill({ status: 500 }));
+  await follow(page, 'Environments');
+  await readVerdict(page);
+  const text = await page.getByRole('main').innerText();
+  expect.soft(text).toContain('KV version 1 mounts were not searched');
+  expect(text).toContain('The namespaces eu-dev/, eu-live/ were not searched');
+});
+
 browserTest('does not take a failure for a missing key, and stops after three', async (page, urls) => {
   const failures = [{ status: 500 }, { status: 404, body: 'proxy' }, { status: 404, json: { errors: ['no handler'] } }];
   await page.route('**/subkeys/shop/production/**', (route) => route.fulfill(failures.pop()));

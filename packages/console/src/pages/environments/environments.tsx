@@ -4,12 +4,10 @@ import { useQuery } from '../../api/use-query.ts';
 import { ActionForm, TextField } from '../../components/forms.tsx';
 import { Tabs } from '../../components/navigation.tsx';
 import { ApiErrorNotice, EmptyState, ErrorMessage, LoadingIndicator } from '../../components/notices.tsx';
-import { QueryResult } from '../../components/query-result.tsx';
 import { Disclosure } from '../../forms/generated-form.tsx';
 import { buildLink, type HashRoute, navigate } from '../../router.ts';
 import { environmentsMax, findEnvironments, isComparable, labelGroup } from './find-environments.ts';
 import { KeyGrid } from './key-grid.tsx';
-import { listEnvironment } from './read-keys.ts';
 
 /**
  * Renders `#/environments/PATH/PATH…`, which compares the keys below the paths.
@@ -61,8 +59,8 @@ function FoundEnvironments({ selected }: { readonly selected: string | null }): 
   const session = useSession();
   const [query] = useQuery('environments', (signal) => findEnvironments(session, signal));
   if (query.kind === 'loading') return <LoadingIndicator resource="the environments" />;
-  const { groups, isTruncated, hasUnlisted } =
-    query.kind === 'loaded' ? query.value : { groups: [], isTruncated: false, hasUnlisted: false };
+  const { groups, isTruncated, hasUnlisted, omissions } =
+    query.kind === 'loaded' ? query.value : { groups: [], isTruncated: false, hasUnlisted: false, omissions: [] };
   const paths = groups.find(([first]) => first === selected) ?? groups[0] ?? [];
   const link = ([group = '']: readonly string[]): string => buildLink('environments', [], { group });
   return (
@@ -87,26 +85,24 @@ function FoundEnvironments({ selected }: { readonly selected: string | null }): 
         <p class="muted">Only the first folders were searched, so there may be other environments.</p>
       ) : null}
       {hasUnlisted ? <p class="muted">You may not list every folder, so there may be other environments.</p> : null}
+      {omissions.map((omission) => (
+        <p key={omission} class="muted">
+          {omission}
+        </p>
+      ))}
       <Comparison key={paths.join()} paths={paths} />
     </>
   );
 }
 
 function Comparison({ paths }: { readonly paths: readonly string[] }): JSX.Element {
-  const session = useSession();
-  const isValid = isComparable(paths);
-  const [query] = useQuery('names', (signal) =>
-    Promise.all(isValid ? paths.map((path) => listEnvironment(session, path, signal)) : []),
-  );
   return (
     <>
       <div class="compared-paths">
         <Disclosure title={paths.join(', ') || 'Enter paths'} render={() => <PathForm paths={paths} />} />
       </div>
-      {isValid ? (
-        <QueryResult query={query} resource="the secrets">
-          {(environments) => <KeyGrid environments={environments} />}
-        </QueryResult>
+      {isComparable(paths) ? (
+        <KeyGrid paths={paths} />
       ) : (
         <ErrorMessage text={paths.length === 0 ? '' : `Enter 2 to ${environmentsMax} different paths.`} />
       )}

@@ -22,15 +22,22 @@ interface EnvironmentSearch {
   readonly groups: readonly (readonly string[])[];
   /** True if a limit ended the search, so that there may be other groups. */
   readonly isTruncated: boolean;
+  /** Sentences that name the mounts and namespaces that were not searched. */
+  readonly omissions: readonly string[];
 }
+
+const unversionedOmission = 'KV version 1 mounts were not searched, because they cannot list keys without values.';
 
 /** Returns groups of paths, from a breadth-first search of the first folders. */
 export async function findEnvironments(
   session: Session,
   signal: AbortSignal,
 ): Promise<EnvironmentSearch & { readonly hasUnlisted: boolean }> {
-  const mounts = (await listKvMounts(session, signal)).filter(({ isVersioned }) => isVersioned);
+  const visible = await listKvMounts(session, signal);
+  const mounts = visible.filter(({ isVersioned }) => isVersioned);
   const namespaces = await findNamespaces(session, signal);
+  const omissions = new Set(namespaces.omissions);
+  if (mounts.length < visible.length) omissions.add(unversionedOmission);
   let { isTruncated } = namespaces;
   let hasUnlisted = false;
   const found = [...namespaces.groups, ...groupByStage(mounts.map(({ path }) => `${path}/`))];
@@ -45,23 +52,44 @@ export async function findEnvironments(
     const others = names.filter((name) => name.endsWith('/') && !groups.flat().includes(name));
     folders.push(...others.map((name) => ({ mount, folder: folder + name })));
   }
-  return { groups: found, isTruncated: isTruncated || folders.length > foldersMax, hasUnlisted };
+  return {
+    groups: found,
+    isTruncated: isTruncated || folders.length > foldersMax,
+    hasUnlisted,
+    omissions: [...omissions],
+  };
 }
 
 /** Suggests each KV mount of a group's first namespace. */
 async function findNamespaces(session: Session, signal: AbortSignal): Promise<EnvironmentSearch> {
   const children = await session.request('sys/internal/ui/namespaces', { signal }).then(
     ({ data }) => asStringArray(data['keys']),
-    (error: unknown) => (hasStatus(error, 403, 404) ? [] : Promise.reject(error)),
+    (error: unknown) => {
+      if (hasStatus(error, 403)) return undefined;
+      if (hasStatus(error, 404)) return [];
+      throw error;
+    },
   );
+  if (children === undefined)
+    return {
+      groups: [],
+      isTruncated: false,
+      omissions: ['Child namespaces were not searched, because you may not list them.'],
+    };
   const all = groupByStage(children);
+  const omissions: string[] = [];
   const lists = all.slice(0, namespaceGroupsMax).map(async (group) => {
     const request: Session['request'] = (path, options) => session.request(`${group[0]}${path}`, options);
     // A locked namespace must not hide the other suggestions.
-    const mounts = await listKvMounts({ ...session, request }, signal).catch(() => []);
+    const mounts = await listKvMounts({ ...session, request }, signal).catch(() => undefined);
+    if (mounts === undefined) {
+      omissions.push(`The namespaces ${group.join(', ')} were not searched, because ${group[0]} could not be read.`);
+      return [];
+    }
+    if (mounts.some(({ isVersioned }) => !isVersioned)) omissions.push(unversionedOmission);
     return mounts.filter(({ isVersioned }) => isVersioned).map(({ path }) => group.map((name) => `${name}${path}/`));
   });
-  return { groups: (await Promise.all(lists)).flat(), isTruncated: all.length > namespaceGroupsMax };
+  return { groups: (await Promise.all(lists)).flat(), isTruncated: all.length > namespaceGroupsMax, omissions };
 }
 
 /** Groups the names that differ only in their stage, such as `kv-staging/` and `kv-prod/`. */

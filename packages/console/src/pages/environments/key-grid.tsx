@@ -1,11 +1,11 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { useSession } from '../../api/session.ts';
+import { useRef, useState } from 'preact/hooks';
+import { type Session, useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { formatCount } from '../../components/count.ts';
 import { QueryResult } from '../../components/query-result.tsx';
 import { labelEnvironments } from './find-environments.ts';
-import { type Environment, readEnvironmentKeys, type SecretKeys } from './read-keys.ts';
+import { type Environment, listEnvironment, readEnvironmentKeys, type SecretKeys } from './read-keys.ts';
 import { type MissingFields, useAddSecretDialog } from '../services/add-secret.tsx';
 import { buildKvPolicyPath } from '../../api/kv.ts';
 import { CheckTime } from '../../components/check-time.tsx';
@@ -41,47 +41,47 @@ interface GridProps {
   readonly secrets: readonly ComparedSecret[];
 }
 
+interface GridPage extends GridProps {
+  /** The index of the first of `secrets` among all of them. */
+  readonly start: number;
+  readonly total: number;
+}
+
+interface KeyGridProps {
+  /** The mount, folder or secret of each environment. */
+  readonly paths: readonly string[];
+  readonly offersValues?: boolean;
+}
+
 /** Shows a row for each key and a column for each environment, for one page of secrets at a time. */
-export function KeyGrid({
-  environments,
-  offersValues = false,
-}: Pick<GridProps, 'environments'> & { readonly offersValues?: boolean }): JSX.Element {
+export function KeyGrid({ paths, offersValues = false }: KeyGridProps): JSX.Element {
   const session = useSession();
   const [offset, setOffset] = useState(0);
-  const all = [...new Set(environments.flatMap(({ names }) => names))].sort();
-  const names = all.slice(offset, offset + secretsPerPage);
-  const end = offset + names.length;
-  const [query, refresh] = useQuery(String(offset), async (signal) => {
-    const columns = await Promise.all(environments.map((one) => readEnvironmentKeys(session, one, names, signal)));
-    return names.map((name, at) =>
-      compareSecret(
-        name,
-        columns.flatMap((column) => column[at] ?? []),
-      ),
-    );
-  });
+  const [query, refresh] = useQuery(JSON.stringify([paths, offset]), (signal) =>
+    readPage(session, paths, offset, signal),
+  );
   const [onAdd, addDialog] = useAddSecretDialog(refresh);
-  const isPaged = all.length > secretsPerPage;
+  // The buttons stay while another page is read, so that they keep the focus.
+  const position = useRef({ start: 0, total: 0 });
+  if (query.kind === 'loaded') position.current = query.value;
+  const { start, total } = position.current;
+  const end = Math.min(start + secretsPerPage, total);
+  const isPaged = total > secretsPerPage;
   return (
     <>
       {isPaged ? (
         <p class="buttons">
-          Secrets {offset + 1} to {end} of {all.length.toLocaleString()}
-          <button
-            type="button"
-            class="quiet"
-            disabled={offset === 0}
-            onClick={() => setOffset(offset - secretsPerPage)}
-          >
+          Secrets {start + 1} to {end} of {total.toLocaleString()}
+          <button type="button" class="quiet" disabled={start === 0} onClick={() => setOffset(start - secretsPerPage)}>
             Previous
           </button>
-          <button type="button" class="quiet" disabled={end === all.length} onClick={() => setOffset(end)}>
+          <button type="button" class="quiet" disabled={end === total} onClick={() => setOffset(end)}>
             Next
           </button>
         </p>
       ) : null}
       <QueryResult query={query} resource="the keys">
-        {(secrets) => (
+        {({ environments, secrets }) => (
           <>
             <Verdict environments={environments} secrets={secrets} isPaged={isPaged} />
             {secrets.length === 0 ? null : (
@@ -99,6 +99,28 @@ export function KeyGrid({
       {addDialog}
     </>
   );
+}
+
+/** Lists the secrets with each read of their keys, so that the time of the check holds for both. */
+async function readPage(
+  session: Session,
+  paths: readonly string[],
+  offset: number,
+  signal: AbortSignal,
+): Promise<GridPage> {
+  const environments = await Promise.all(paths.map((path) => listEnvironment(session, path, signal)));
+  const all = [...new Set(environments.flatMap(({ names }) => names))].sort();
+  // Secrets may have been deleted since the previous page.
+  const start = offset < all.length ? offset : 0;
+  const names = all.slice(start, start + secretsPerPage);
+  const columns = await Promise.all(environments.map((one) => readEnvironmentKeys(session, one, names, signal)));
+  const secrets = names.map((name, at) =>
+    compareSecret(
+      name,
+      columns.flatMap((column) => column[at] ?? []),
+    ),
+  );
+  return { environments, secrets, start, total: all.length };
 }
 
 function compareSecret(name: string, cells: readonly SecretKeys[]): ComparedSecret {

@@ -9,7 +9,6 @@ import { QueryResult } from '../../components/query-result.tsx';
 import { PagedTable } from '../../reports/paged-list.tsx';
 import { isOpenRequest, listAccessRequests, useRequestColumns } from '../access-requests.tsx';
 import { KeyGrid } from '../environments/key-grid.tsx';
-import { listEnvironment } from '../environments/read-keys.ts';
 import { EnvironmentCards } from './environment-cards.tsx';
 import { People } from './people.tsx';
 
@@ -73,19 +72,13 @@ function useTemporaryAccess(requests: readonly ReportedAccessRequest[] | undefin
 }
 
 function Secrets({ team }: { readonly team: ListedTeam }): JSX.Element {
-  const session = useSession();
   const paths = Object.keys(team.environments).map((environment) =>
     getEnvironmentFolder({ team: team.name, environment }),
-  );
-  const [query] = useQuery(paths.join(), (signal) =>
-    Promise.all(paths.map((path) => listEnvironment(session, path, signal))),
   );
   return (
     <section class="team-secrets" aria-label="Secrets">
       <h2>Secrets</h2>
-      <QueryResult query={query} resource="the secrets">
-        {(environments) => <KeyGrid environments={environments} offersValues />}
-      </QueryResult>
+      <KeyGrid key={paths.join()} paths={paths} offersValues />
     </section>
   );
 }
