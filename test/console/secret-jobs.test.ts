@@ -112,6 +112,26 @@ browserTest('stores what was meant, and imports files as the CLI does', async ({
   });
 });
 
+browserTest('does not take a pasted key in base64 for the name of a field', async ({ page }) => {
+  await open(page, '#/secrets/kv2/base64?edit=yes');
+  await findButton(page, 'Paste .env').click();
+  await page.getByLabel('Content').fill('c2VjcmV0LWtleQ==');
+  await findButton(page, 'Import').click();
+  await page.getByRole('alert').getByText('The text has no value').waitFor();
+  expect(await page.getByLabel('Field', { exact: true }).inputValue()).toBe('');
+});
+
+browserTest('permanently deletes a secret whose name ends with a space', async ({ page, node }) => {
+  await put(node, 'spaced%20', { A: '1' });
+  await open(page, '#/secrets/kv2/spaced%20');
+  await findButton(page, 'Delete permanently').click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByRole('textbox').fill('spaced ');
+  await findButton(dialog, 'Delete permanently').click();
+  await dialog.waitFor({ state: 'detached' });
+  expect(await node.client.status('GET', 'kv2/metadata/spaced%20')).toBe(404);
+});
+
 browserTest('tells the states of a version apart without its metadata', async (users) => {
   const { page, node } = users;
   await put(users.node, 'plain/app', { A: '1' }, { A: '2' }, { A: '3' });
@@ -162,6 +182,67 @@ browserTest('asks a write-only user before it replaces fields that she cannot se
   await save('kv2/write-only/new');
   await page.getByText('The secret is saved').waitFor();
   expect(await readFields(node, 'kv2/data/write-only/new')).toEqual({ NEW: '' });
+});
+
+browserTest('reports a save to a write-only user only until her next edit or change', async (users) => {
+  const { page } = users;
+  await switchUser(
+    users,
+    'saver',
+    rule('kv2/data/saved/*', 'create update delete') + rule('kv2/metadata/saved/*', 'read'),
+  );
+  const saved = page.getByText('The secret is saved');
+  const save = async (name: string): Promise<void> => {
+    await open(page, `#/secrets/kv2/saved/${name}?edit=yes`);
+    await page.getByLabel('Field', { exact: true }).fill('A');
+    await findButton(page, 'Save').click();
+    await saved.waitFor();
+  };
+  await save('left');
+  await page.getByRole('link', { name: 'Edit' }).click();
+  await page.getByLabel('Field', { exact: true }).fill('UNSENT');
+  await page.goBack();
+  await page.getByRole('link', { name: 'Edit' }).waitFor();
+  expect.soft(await saved.count()).toBe(0);
+  await save('deleted');
+  await findButton(page, 'Delete latest version').click();
+  await findButton(page.getByRole('dialog'), 'Delete latest version').click();
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  expect(await saved.count()).toBe(0);
+});
+
+browserTest("finds a path that has a part of the mount's, or differs in case", async ({ page, node }) => {
+  await node.data('POST', 'sys/mounts/teams/store', { type: 'kv-v2' });
+  for (const name of ['app', 'store/app']) await node.data('POST', `teams/store/data/${name}`, { data: { A: '1' } });
+  const both = ['teams/store/app', 'teams/store/store/app'];
+  expect.soft(await search(page, 'Teams/Store/app')).toEqual(['teams/store/app']);
+  expect.soft(await search(page, 'store/app')).toEqual(both);
+  expect.soft(await search(page, 'ms/sto')).toEqual(both);
+});
+
+browserTest('does not call a search complete if a mount is hidden', async (users) => {
+  const { page } = users;
+  await search(page, 'nowhere');
+  await page.getByText('No matching secrets').waitFor();
+  const rules = rule('kv2/*', 'read list');
+  for (const [name, policy] of Object.entries({ narrow: rules, curious: rules + rule('sys/mounts', 'read') })) {
+    await switchUser(users, name, policy);
+    await search(page, 'nowhere');
+    await page.getByText('No match in what you may search').waitFor();
+  }
+});
+
+browserTest('searches the listing of a mount whose server neither searches nor pages', async ({ page, node }) => {
+  await node.data('POST', 'sys/mounts/forwarded', { type: 'kv-v2' });
+  const listNames = (count: number): string[] => Array.from({ length: count }, (_, at) => `s${1_000 + at}`);
+  const folders = { '': ['deep/', ...listNames(1_200)], 'deep/': ['needle', ...listNames(999)] };
+  for (const [folder, keys] of Object.entries(folders))
+    await page.route(
+      ({ pathname }) => pathname === `/v1/forwarded/metadata/${folder}`,
+      (route) => route.fulfill({ json: { data: { keys } } }),
+    );
+  expect(await search(page, 'needle')).toEqual(['forwarded/deep/needle']);
+  await page.getByText(/The custom metadata of 2,?200 secrets was not searched/).waitFor();
 });
 
 browserTest('finds pasted paths and metadata, and says what it did not search', async (users) => {
@@ -327,6 +408,29 @@ browserTest('asks before a lower limit on versions destroys some', async ({ page
   await lower('Each secret of the mount then keeps only 2 versions');
   for (const path of ['kv2/metadata/kept', 'kv2/config'])
     expect(await node.data('GET', path)).toMatchObject({ max_versions: 0 });
+});
+
+browserTest("asks before it clears a limit on versions if the mount's is unknown", async (users) => {
+  const { page, node } = users;
+  await put(node, 'cleared', { A: '1' }, { A: '2' }, { A: '3' });
+  await node.data('POST', 'kv2/metadata/cleared', { max_versions: 10 });
+  await switchUser(users, 'clearer', rule('kv2/+/cleared', 'read update'));
+  await open(page, '#/secrets/kv2/cleared');
+  await findButton(page, 'Edit metadata').click();
+  await page.getByLabel('Max versions', { exact: true }).fill('');
+  await findButton(page, 'Save').click();
+  await page.getByText(/The mount's limit then applies.*may be lower.*versions 1 to 3/).waitFor();
+  expect(await node.data('GET', 'kv2/metadata/cleared')).toMatchObject({ max_versions: 10 });
+});
+
+browserTest('says that the secret in the editor has a deleted version', async ({ page, node }) => {
+  await put(node, 'buried', { A: '1' });
+  await node.data('DELETE', 'kv2/data/buried');
+  await open(page, '#/secrets/kv2/buried?edit=new');
+  await page.getByText('This secret already exists').waitFor();
+  await open(page, '#/secrets/kv2/buried?edit=yes');
+  await page.getByText('This secret already exists').waitFor({ state: 'detached' });
+  await page.getByText('The latest version is deleted').waitFor();
 });
 
 browserTest('returns to the dialog that has unfinished input, also after its gap is filled', async ({ page, node }) => {

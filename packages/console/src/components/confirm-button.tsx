@@ -72,7 +72,7 @@ export function ConfirmDialog(current: ConfirmProps & { readonly onClose: () => 
         isReady={isReady && !isOutdated}
         onCancel={onClose}
         onSubmit={async (field) => {
-          if (confirmation !== undefined && field('confirmation').trim() !== confirmation)
+          if (confirmation !== undefined && field('confirmation').trim() !== confirmation.trim())
             throw new Error(`Type ${confirmation} to confirm.`);
           await props.onConfirm(field).catch((cause: unknown) => {
             if (!isStale(cause)) throw cause;
