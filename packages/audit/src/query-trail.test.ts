@@ -21,3 +21,14 @@ test.each(['web-1', 'host-web-1'])('the host %s has both its deliveries and the 
     .flatMap((line) => select(line)?.path ?? []);
   expect(paths).toEqual(['database/creds/web-1', 'secret/data/web-1']);
 });
+
+test.each([
+  ['outcome-unknown: leadership was lost', 'unknown'],
+  ['internal', 'unknown'],
+  ['internal: internal error', 'unknown'],
+  ['no-leader: internal: outcome-unknown', 'refused'],
+  ['denied: permission denied', 'refused'],
+])('a response with the error "%s" has the outcome %s', (error, outcome) => {
+  const line = { time, type: 'response', request: { path: 'secret/data/web' }, error, chain };
+  expect(parseAuditedAction(JSON.stringify(line))?.action).toMatchObject({ outcome, error });
+});

@@ -1,5 +1,5 @@
 import { requireCidr } from '@lockstep/contract/cidr';
-import { fieldError } from '@lockstep/contract/errors';
+import { errorTable, fieldError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { requestLinesAwaitingResponseMax } from './limits.ts';
@@ -64,7 +64,8 @@ export interface AuditedAction {
   readonly remoteAddress: string;
   readonly requestId: string;
   /**
-   * Result of the request. `unknown` means that no response line was found; the request may still have been applied.
+   * Result of the request. `unknown` means that it may have been applied: no response line was found, or its error
+   * does not rule that out.
    */
   readonly outcome: (typeof auditOutcomes)[number];
   readonly error: string;
@@ -345,7 +346,7 @@ export function parseAuditedAction(text: string): ParsedAuditLine | undefined {
     accessor: asString(auth['accessor']),
     remoteAddress: asString(request['remote_address']),
     requestId: asString(request['id']),
-    outcome: isRequest ? 'unknown' : error === '' ? 'succeeded' : 'refused',
+    outcome: isRequest ? 'unknown' : getOutcome(error),
     error,
   };
   const mayBeKv = ['kv', 'old-vault'].includes(asString(request['mount_type']));
@@ -359,6 +360,17 @@ export function parseAuditedAction(text: string): ParsedAuditLine | undefined {
     itemErrors,
     namespaceIds: [namespaceId, ...(Array.isArray(ancestorIds) ? ancestorIds : [])],
   };
+}
+
+const unknownOutcomeCodes = Object.entries(errorTable)
+  .filter(([, { refused }]) => !refused)
+  .map(([code]) => code);
+
+/** Returns the outcome of a response. A logged error starts with its code. */
+function getOutcome(error: string): AuditedAction['outcome'] {
+  if (error === '') return 'succeeded';
+  const [code = ''] = error.split(':', 1);
+  return unknownOutcomeCodes.includes(code) ? 'unknown' : 'refused';
 }
 
 function asObject(value: unknown): { readonly [name: string]: unknown } {
