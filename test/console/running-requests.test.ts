@@ -1,5 +1,5 @@
 // Tests what a team's member can do while a request runs, and what a page says after one has failed.
-import type { Page } from 'playwright-core';
+import type { Page, Route } from 'playwright-core';
 import { expect } from 'vitest';
 import { hire, password } from '../integration/access/team-people/people.fixture.ts';
 import { prepareNamespace } from '../integration/workloads/services/team.fixture.ts';
@@ -12,9 +12,15 @@ let lead: TestClient;
 
 const browserTest = setUpTwoUsers(async ({ client: root }) => {
   await prepareNamespace(root);
+  await root.write('sys/mounts/database', { type: 'database' });
   await root.write('sys/teams/shop', {});
   lead = await hire(root, 'ann', { lead: true });
   await hire(lead, 'mia');
+  await root.write('sys/mounts/aws', { type: 'aws' });
+  await root.write('aws/roles/app', {
+    credential_type: 'assumed_role',
+    role_arns: 'arn:aws:iam::123456789012:role/app',
+  });
   await root.write('pki/roles/shop-dev', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
   for (const stage of ['dev', 'production'])
     await lead.write(`secret/data/shop/${stage}/orders`, { data: { HOST: stage, PORT: '1' } });
@@ -32,6 +38,43 @@ function memberTest(name: string, test: (users: TwoUsers) => Promise<void>): voi
 
 const fail = (page: Page, path: string): Promise<unknown> =>
   page.route(`**/v1/${path}`, (route) => route.fulfill({ status: 500, json: { errors: ['broken'] } }));
+
+const failures: readonly (readonly [string, (route: Route) => Promise<void>, string])[] = [
+  ['a lost response', (route) => route.abort(), 'may or may not have taken effect'],
+  ['an internal error', (route) => refuse(route, 500, 'internal'), 'may or may not have taken effect'],
+  ['an outage of the database', (route) => refuse(route, 503, 'unavailable'), 'made-up failure'],
+];
+
+const refuse = (route: Route, status: number, code: string): Promise<void> =>
+  route.fulfill({ status, headers: { 'X-Lockstep-Error': code }, json: { errors: ['made-up failure'] } });
+
+for (const [name, respond, message] of failures)
+  memberTest(`requests a database account only once after ${name}`, async ({ page }) => {
+    let count = 0;
+    await page.route('**/v1/database/creds/*', (route) => {
+      count++;
+      return respond(route);
+    });
+    await open(page, '#/credentials');
+    const row = page.getByRole('listitem').filter({ hasText: 'database/shop-dev-*' }).first();
+    await row.getByLabel('Role name').fill('shop-dev-orders');
+    await findButton(row, 'Get credentials').click();
+    expect(await row.getByRole('alert').innerText()).toContain(message);
+    expect(count).toBe(1);
+  });
+
+browserTest('requests AWS credentials only once after a lost response', async ({ page }) => {
+  let count = 0;
+  await page.route('**/v1/aws/creds/app', (route) => {
+    count++;
+    return route.abort();
+  });
+  await open(page, '#/engines/aws/roles/app');
+  await findButton(page, 'Generate credentials').click();
+  await findButton(page.getByRole('dialog'), 'Generate credentials').click();
+  await page.getByText('may or may not have taken effect').waitFor();
+  expect(count).toBe(1);
+});
 
 memberTest('offers no "Cancel" for a deletion that has been sent', async ({ page }) => {
   await lead.write('secret/data/shop/dev/old', { data: { A: '1' } });

@@ -16,9 +16,9 @@ export interface Credentials {
   readonly consoleMode?: 'login' | 'session' | undefined;
 }
 
-/** Every request except a GET must name its precondition. A GET names one if it acts on what the page shows. */
+/** Every request except a GET must name its precondition. So must a GET that issues a credential. */
 type Operation =
-  | { readonly method?: 'GET'; readonly precondition?: SeenState }
+  | { readonly method?: 'GET'; readonly precondition?: SeenState | { readonly exempt: 'issuance' } }
   | { readonly method: 'POST' | 'PUT' | 'PATCH' | 'DELETE'; readonly precondition: Precondition };
 
 export type RequestOptions = Credentials & Operation & RequestSettings;
@@ -84,14 +84,14 @@ const staleMessage = 'Nothing was done, because someone has changed this since t
 
 /**
  * Calls the API of the node that served the console. `path` is relative to `/v1/`. Reads are retried while the cluster
- * is unavailable. Writes are never retried.
+ * is unavailable. A write is never retried, nor is a GET with a precondition, which may issue a credential.
  */
 export async function callApi(
   path: string,
   options: RequestOptions = {},
   onWait?: (isWaiting: boolean) => void,
 ): Promise<ApiResponse> {
-  const isRead = (options.method ?? 'GET') === 'GET';
+  const isRead = (options.method ?? 'GET') === 'GET' && options.precondition === undefined;
   const startedMs = performance.now();
   for (;;) {
     try {
@@ -158,13 +158,18 @@ export async function sendRequest(path: string, options: RequestOptions): Promis
   const json: unknown = await response.json().catch(() => undefined);
   const { status, headers } = response;
   if (headers.get('X-Lockstep-Subcode') === 'stale') throw new ApiError(status, staleMessage, headers, json);
-  // A gateway's error, which has no code, does not tell whether the request reached a node.
-  const isUnknown = status === 409 || (status >= 500 && !headers.has('X-Lockstep-Error'));
+  const isUnknown = isOutcomeUnknown(status, headers.get('X-Lockstep-Error') ?? undefined);
   const text = getErrorMessage(json, status);
   // The later lines of this refusal name commands and options of the CLI.
   const message =
     headers.get('X-Lockstep-Subcode') === 'required-field' ? `${text.split('\n')[0]}; it was not saved` : text;
   throw new ApiError(status, isUnknown ? describeUnknownOutcome(message, options) : message, headers, json);
+}
+
+/** Reports whether a request that failed with the `status` and `code` of an {@link ApiError} may have taken effect. */
+export function isOutcomeUnknown(status: number, code: string | undefined): boolean {
+  // A gateway's error, which has no code, does not tell whether the request reached a node.
+  return status === 0 || status === 409 || code === 'internal' || (status >= 500 && code === undefined);
 }
 
 function throwNoResponse(error: unknown, options: RequestOptions): never {

@@ -9,6 +9,7 @@ import { useQuery } from '../api/use-query.ts';
 import { MaskedValue } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { ExpiryBar, formatLocalTime } from '../components/time.tsx';
+import { capitalize } from '../forms/schema.ts';
 import { buildLink, keepPageOpen, type HashRoute } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
 import { LeaseList } from './leases.tsx';
@@ -68,7 +69,9 @@ function RoleRow({
   const role = isNamePattern(name) ? typedName : name;
   const get = async (): Promise<void> => {
     setIssued(undefined);
-    const answer = await keepPageOpen(session.request(encodePath(`${mount}/${action}/${role}`)));
+    const path = encodePath(`${mount}/${action}/${role}`);
+    const sent = session.request(path, action === 'static-creds' ? {} : { precondition: { exempt: 'issuance' } });
+    const answer = await keepPageOpen(sent);
     setIssued({ role, answer, atMs: Date.now() });
     onIssued();
   };
@@ -109,11 +112,19 @@ function NewAccountDialog({ issued, onClose }: { readonly issued: Issued; readon
       text={`${JSON.stringify(data, undefined, 2)}\n`}
       onClose={onClose}
     >
-      <p>The password cannot be shown again. Copy or download it before you close this dialog.</p>
+      <p>These credentials cannot be shown again. Copy or download them before you close this dialog.</p>
       <IssuedCredentials {...issued} />
     </OnlyCopyDialog>
   );
 }
+
+/** The names of the fields that a response may have, depending on the role's `credential_type`. */
+const credentialFields = {
+  password: 'password',
+  rsa_private_key: 'private key',
+  client_certificate: 'client certificate',
+  private_key: 'private key',
+};
 
 function IssuedCredentials({ answer: { data, leaseSeconds }, atMs }: Issued): JSX.Element {
   return (
@@ -124,12 +135,16 @@ function IssuedCredentials({ answer: { data, leaseSeconds }, atMs }: Issued): JS
           <code class="value">{asString(data['username'])}</code>
         </dd>
       </div>
-      <div>
-        <dt>Password</dt>
-        <dd>
-          <MaskedValue text={asString(data['password'])} name="the password" />
-        </dd>
-      </div>
+      {Object.entries(credentialFields)
+        .filter(([field]) => asString(data[field]) !== '')
+        .map(([field, name]) => (
+          <div key={field}>
+            <dt>{capitalize(name)}</dt>
+            <dd>
+              <MaskedValue text={asString(data[field])} name={`the ${name}`} />
+            </dd>
+          </div>
+        ))}
       {leaseSeconds > 0 ? (
         <div>
           <dt>TTL</dt>
