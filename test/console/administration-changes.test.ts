@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core';
 import { afterAll, describe, expect } from 'vitest';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { getAt } from '../support/get-at.ts';
-import { findButton, open, setUpTwoUsers } from './two-users.ts';
+import { findButton, open, setUpTwoUsers, type TwoUsers } from './two-users.ts';
 
 let database: PostgresqlTestServer;
 let accessor = '';
@@ -133,6 +133,62 @@ browserTest('rotates only the static accounts that its question names', async ({
   await findButton(page.getByRole('dialog'), 'Rotate static accounts').click();
   await page.getByText('Rotated static/static-creds/shown.').waitFor();
   expect((await node.data('GET', 'static/static-creds/later'))['password']).toBe(password);
+});
+
+describe("a containment's rotation", () => {
+  const buildItem = (kind: string, path: string, count = 0): object => ({
+    kind,
+    namespace: '',
+    path,
+    display_path: path,
+    last_used: '2026-03-01T00:00:00Z',
+    valid_until: null,
+    last_written: null,
+    is_written_after_block: null,
+    rotation: count === 0 ? null : { path: path.replace('static-creds', 'rotate-role'), count },
+    place: '',
+    action: '',
+  });
+
+  /** Contains a new user, and opens a page whose list of what to replace has `items`. */
+  async function openContainment({ page, node }: TwoUsers, name: string, items: readonly object[]): Promise<void> {
+    await node.data('POST', `auth/userpass/users/${name}`, { password: 'made-up' });
+    const id = getAt(await node.data('POST', 'sys/containment/contain', { principal: name }), 'containment.id');
+    const status = await node.data('POST', 'sys/containment/status', { principal: id });
+    await page.route('**/v1/sys/containment/status', (route) => {
+      const { limit = 100 } = route.request().postDataJSON();
+      const replace = { total: items.length, items: items.slice(0, limit) };
+      return route.fulfill({ json: { data: { ...status, replace } } });
+    });
+    await open(page, `#/access/containment/${String(id)}`);
+  }
+
+  browserTest('says that it revokes a public certificate that is not on the first page', async (users) => {
+    const secrets = Array.from({ length: 100 }, (_, index) => buildItem('secret', `kv2/data/${index}`));
+    await openContainment(users, 'kai', [...secrets, buildItem('certificate-key', 'public/bundle/shop/web', 1)]);
+    await findButton(users.page, /^Rotate/).click();
+    const question = await users.page.getByRole('dialog').innerText();
+    expect(question).toContain('Rotate accounts and keys?');
+    expect(question).toContain('revokes the public certificates of public/bundle/shop/web');
+  });
+
+  browserTest('tells a refusal from a lost response and from a partial rotation', async (users) => {
+    const { page } = users;
+    const accounts = Object.entries({ refused: 1, lost: 1, pair: 2 });
+    const items = accounts.map(([name, count]) => buildItem('static-account', `db/static-creds/${name}`, count));
+    await openContainment(users, 'lou', items);
+    await page.route('**/rotate-role/lost', (route) => route.abort());
+    await page.route('**/rotate-role/pair', (route) => route.fulfill({ json: { warnings: ['made-up'] } }), {
+      times: 1,
+    });
+    await findButton(page, 'Rotate static accounts').click();
+    await findButton(page.getByRole('dialog'), 'Rotate static accounts').click();
+    await page.getByText('db/static-creds/refused was not rotated').waitFor();
+    const text = await page.locator('main').innerText();
+    expect(text).toContain('db/static-creds/lost may not have been rotated');
+    expect(text).toContain('db/static-creds/pair is only partly rotated, by 1 of 2 requests');
+    expect(text).toContain('Warning: made-up');
+  });
 });
 
 browserTest("does not take a first configuration's empty fields for another person's changes", async (users) => {

@@ -19,8 +19,32 @@ export function describeRotation(
   warnings: readonly string[],
 ): readonly string[] {
   const outcome = kind === 'certificate-key' ? 'Requested a new key for' : 'Rotated';
+  return [`${outcome} ${namespace}${path}.`, ...formatWarnings(namespace, warnings)];
+}
+
+interface RotationFailure {
+  readonly message: string;
+  /** True if the failed request may have taken effect. */
+  readonly isUnknown: boolean;
+  /** The number of the item's requests that succeeded before it. */
+  readonly doneCount: number;
+  /** The warnings of those requests. */
+  readonly warnings: readonly string[];
+}
+
+/** Returns the lines for an item after one of the requests of its rotation has failed. */
+export function describeFailedRotation(
+  { namespace, path, rotation }: ExposedItem,
+  { message, isUnknown, doneCount, warnings }: RotationFailure,
+): readonly string[] {
+  const none = isUnknown ? 'may not have been rotated' : 'was not rotated';
+  const some = `${isUnknown ? 'may be' : 'is'} only partly rotated, by ${doneCount} of ${rotation?.count} requests`;
+  return [`${namespace}${path} ${doneCount === 0 ? none : some}: ${message}`, ...formatWarnings(namespace, warnings)];
+}
+
+function formatWarnings(namespace: string, warnings: readonly string[]): readonly string[] {
   const label = namespace === '' ? 'Warning' : `Warning in the namespace ${namespace}`;
-  return [`${outcome} ${namespace}${path}.`, ...warnings.map((text) => `${label}: ${text}`)];
+  return warnings.map((text) => `${label}: ${text}`);
 }
 
 /** Says what to do about a rotatable item without a `rotation`. */

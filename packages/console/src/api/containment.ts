@@ -11,8 +11,8 @@ import type {
   ReleaseRequest,
   StatusRequest,
 } from '@lockstep/reports/containment-reports';
-import { describeMissingRotation, describeRotation } from '@lockstep/reports/exposed-rotation';
-import { ApiError, encodePath, type Requester } from './request.ts';
+import { describeFailedRotation, describeMissingRotation, describeRotation } from '@lockstep/reports/exposed-rotation';
+import { ApiError, encodePath, isOutcomeUnknown, type Requester } from './request.ts';
 
 interface Routes {
   readonly contain: { readonly request: ContainRequest; readonly response: ContainResponse };
@@ -83,11 +83,12 @@ export async function readWholeStatus(request: Requester, principal: string): Pr
 export async function rotateAccounts(request: Requester, items: readonly ExposedItem[]): Promise<readonly string[]> {
   const outcomes: string[] = [];
   for (const item of items) {
-    const { kind, namespace, path, rotation } = item;
+    const { kind, namespace, rotation } = item;
+    const warnings: string[] = [];
+    let doneCount = 0;
     try {
       if (rotation === null) throw new ApiError(404, describeMissingRotation(kind));
-      const warnings: string[] = [];
-      for (let done = 0; done < rotation.count; done++) {
+      for (; doneCount < rotation.count; doneCount++) {
         const response = await request(encodePath(namespace + rotation.path), {
           method: 'POST',
           precondition: { exempt: 'operation' },
@@ -98,7 +99,8 @@ export async function rotateAccounts(request: Requester, items: readonly Exposed
       outcomes.push(...describeRotation(item, warnings));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      outcomes.push(`${namespace}${path} was not rotated: ${error.message}`);
+      const isUnknown = isOutcomeUnknown(error.status, error.code);
+      outcomes.push(...describeFailedRotation(item, { message: error.message, isUnknown, doneCount, warnings }));
     }
   }
   return outcomes;

@@ -45,6 +45,27 @@ test.each([
   ['stalled revocations', '', [blocked, inState('ending')], '2', 2, 'Leases are paused.'],
   ['a failed rotation', ' -rotate', [blocked, finished, ...rotations, finished], '60', 2, 'b was not rotated'],
   [
+    'a rotation whose second request fails',
+    ' -rotate',
+    [blocked, finished, ...rotations.toSpliced(2, 1), reply({}), finished],
+    '60',
+    2,
+    'a is only partly rotated, by 1 of 2 requests',
+  ],
+  [
+    'a rotation with an unknown outcome',
+    ' -rotate',
+    [
+      blocked,
+      finished,
+      ...rotations.with(3, { status: 500, code: 'internal', body: { errors: ['failed'] } }),
+      finished,
+    ],
+    '60',
+    2,
+    'b may not have been rotated',
+  ],
+  [
     'a deleted role',
     ' -rotate',
     [blocked, finished, listAccounts({ path: 'c', rotation: null }), finished],

@@ -3,13 +3,18 @@ import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { shell } from '@lockstep/contract/command-line';
 import { keepCutoff } from '@lockstep/reports/containment-cutoff';
 import type { ContainRequest } from '@lockstep/reports/containment-reports';
-import { describeMissingRotation, describeRotation, isRotatable } from '@lockstep/reports/exposed-rotation';
+import {
+  describeFailedRotation,
+  describeMissingRotation,
+  describeRotation,
+  isRotatable,
+} from '@lockstep/reports/exposed-rotation';
 import { tableRowsDefault } from '../reports/read-report.ts';
 import { resolveLimit } from '../reports/report-command.ts';
 import { formatCount, formatLines } from '../reports/report-text.ts';
 import type { CommandSession } from '../../program/command.ts';
 import { requireConfirmation } from '../../program/confirm.ts';
-import { CliError, remoteErrorExitCode } from '../../program/failure.ts';
+import { CliConnectionError, CliError, remoteErrorExitCode } from '../../program/failure.ts';
 import { formatJson } from '../../program/output.ts';
 import { formatPreview, formatProgress, formatStatus } from './format-status.ts';
 import { readPreview, readStatus, sendAction } from './requests.ts';
@@ -130,17 +135,25 @@ async function rotateAccounts({ api, terminal }: CommandSession, id: string): Pr
       failures.push(`${namespace}${path} was not rotated: ${describeMissingRotation(kind)}`);
       continue;
     }
+    const warnings: string[] = [];
+    let doneCount = 0;
     try {
-      const warnings: string[] = [];
-      for (let done = 0; done < rotation.count; done++) {
+      for (; doneCount < rotation.count; doneCount++) {
         const response = await api.forLookup().call('write', namespace + rotation.path);
         warnings.push(...response.warnings);
       }
       terminal.printError(formatLines(describeRotation(item, warnings)));
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
-      failures.push(`${namespace}${path} was not rotated: ${error.message}`);
+      const isUnknown = isOutcomeUnknown(error);
+      failures.push(...describeFailedRotation(item, { message: error.message, isUnknown, doneCount, warnings }));
     }
   }
   return failures;
+}
+
+function isOutcomeUnknown(error: CliError): boolean {
+  if (error.status === undefined) return !(error instanceof CliConnectionError);
+  // A proxy's error has no code.
+  return ['outcome-unknown', 'internal'].includes(error.code) || (error.status >= 500 && error.code === '');
 }

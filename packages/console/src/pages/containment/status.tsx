@@ -72,8 +72,9 @@ function Header({ status: { containment, revision, replace, logins }, onChange }
     await callContainment(request, 'release', { principal, if_revision: revision });
     onChange();
   };
-  const mayHaveAccounts = replace.total > replace.items.length || replace.items.some(isRotatable);
-  const hasKeys = replace.items.some(({ kind }) => kind === 'certificate-key');
+  const isPartial = replace.total > replace.items.length;
+  const mayHaveAccounts = isPartial || replace.items.some(isRotatable);
+  const mayHaveKeys = isPartial || replace.items.some(({ kind }) => kind === 'certificate-key');
   return (
     <>
       <header class="title">
@@ -82,7 +83,7 @@ function Header({ status: { containment, revision, replace, logins }, onChange }
           {mayHaveAccounts ? (
             <RotateButton
               principal={principal}
-              label={hasKeys ? 'Rotate accounts and keys' : 'Rotate static accounts'}
+              label={mayHaveKeys ? 'Rotate accounts and keys' : 'Rotate static accounts'}
               onDone={setOutcomes}
             />
           ) : null}
@@ -117,6 +118,7 @@ function RotateButton({ principal, label, onDone }: RotateButtonProps): JSX.Elem
     onDone(found.length === 0 ? ['The list has no static account or certificate key.'] : []);
     setItems(found);
   };
+  const keys = items.filter(({ kind, rotation }) => kind === 'certificate-key' && rotation !== null);
   return (
     <>
       <ActionButton onAction={ask}>{label}</ActionButton>
@@ -127,12 +129,23 @@ function RotateButton({ principal, label, onDone }: RotateButtonProps): JSX.Elem
           onConfirm={async () => onDone(await rotateAccounts(request, items))}
           onClose={() => setItems([])}
         >
-          This rotates <code>{items.map(({ namespace, path }) => namespace + path).join(', ')}</code>, and cannot be
-          undone. Their other clients must read the new credentials.
+          This rotates <code>{formatPaths(items)}</code>, and cannot be undone. Their other clients must read the new
+          credentials.
+          {keys.length === 0 ? null : (
+            <>
+              {' '}
+              It revokes the public certificates of <code>{formatPaths(keys)}</code> at their CA within five minutes,
+              even if the order of a new certificate fails.
+            </>
+          )}
         </ConfirmDialog>
       )}
     </>
   );
+}
+
+function formatPaths(items: readonly ExposedItem[]): string {
+  return items.map(({ namespace, path }) => namespace + path).join(', ');
 }
 
 function ExportButton({ id: principal, name }: Containment): JSX.Element {
