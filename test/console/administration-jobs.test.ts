@@ -95,6 +95,34 @@ browserTest('says which matching rule decided a denial', async ({ page, node }) 
   expect(await page.getByRole('row', { name: 'kv2/*' }).innerText()).toContain('a more specific rule decides');
 });
 
+browserTest('explains that a denied request needs sudo in addition', async ({ page, node }) => {
+  const { token } = await createAppToken(node);
+  const denied = await node.call('GET', 'sys/audit', { token });
+  await open(page, `#/access/why?id=${/policy explain ([^\s"\\]+)/.exec(denied.text)?.[1]}`);
+  await findButton(page, 'Explain').click();
+  expect(await page.locator('dl.settings').innerText()).toContain('read and sudo');
+});
+
+browserTest('explains a denial in a child namespace, and says that its token has ended', async ({ page, node }) => {
+  await node.data('POST', 'sys/namespaces/denying', {});
+  await node.data('POST', 'denying/sys/policies/acl/app', { policy: '# None' });
+  const { body } = await node.call('POST', 'denying/auth/token/create', { body: { policies: ['app'] } });
+  const token = String(getAt(body, 'auth.client_token'));
+  const denied = await node.call('GET', 'denying/sys/mounts', { token });
+  await open(page, `#/access/why?id=${/policy explain ([^\s"\\]+)/.exec(denied.text)?.[1]}`);
+  await findButton(page, 'Explain').click();
+  const link = page.locator('dl.settings').getByRole('link', { name: 'app' });
+  expect(await link.getAttribute('href')).toContain('namespace=denying');
+  await page.getByText('denying, with a token of denying').waitFor();
+  await page.getByText('Add it to a policy in the namespace denying.').waitFor();
+
+  await node.data('POST', 'denying/sys/policies/acl/app', { policy: 'path "sys/mounts" { capabilities = ["read"] }' });
+  await node.data('POST', 'denying/auth/token/revoke', { token });
+  await findButton(page, 'Explain').click();
+  await page.getByText('The token has expired or was revoked.').waitFor();
+  expect(await page.locator('.verdict').innerText()).toContain("The token's policies would allow it now.");
+});
+
 browserTest('names the holders of a policy before its deletion, although they never used it', async ({ page }) => {
   await open(page, '#/access/policy/app');
   await findButton(page, 'Delete').click();

@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { type JsonObject, asObjectArray, asStringArray, asString } from '../api/fields.ts';
+import { formatNamespace, normalizeNamespace } from '../api/namespace-path.ts';
 import { useSession } from '../api/session.ts';
 import { TextField } from '../components/forms.tsx';
 import { CopyButton } from '../components/masked-value.tsx';
@@ -60,15 +61,35 @@ const ruleColumns: Columns<JsonObject> = {
 
 function Explanation({ explanation }: { readonly explanation: JsonObject }): JSX.Element {
   const isAllowed = explanation['allowed_now'] === true;
+  const isAlive = explanation['token_is_alive'] === true;
+  const allowedText = isAlive ? 'It would be allowed now.' : "The token's policies would allow it now.";
+  // The response names namespaces only if the request or the token is outside the root namespace.
+  const formatNamespaceField = (field: string): string =>
+    formatNamespace(normalizeNamespace(asString(explanation[field])));
   const rules = asObjectArray(explanation['matched_rules']);
   const suggested = asString(explanation['suggested_rule']);
   return (
     <section class="panel" role="status">
-      <p class={isAllowed ? 'verdict yes' : 'verdict no'}>
-        <code>{asString(explanation['path'])}</code>{' '}
-        {isAllowed ? 'It would be allowed now.' : asString(explanation['reason'])}
+      <p class={isAllowed && isAlive ? 'verdict yes' : 'verdict no'}>
+        <code>{asString(explanation['path'])}</code> {isAllowed ? allowedText : asString(explanation['reason'])}
       </p>
+      {isAlive ? null : (
+        <p>
+          {explanation['accessor'] === ''
+            ? 'The token has no accessor, so it could not be looked up.'
+            : 'The token has expired or was revoked.'}{' '}
+          The policies of its entity and groups were not evaluated.
+        </p>
+      )}
       <dl class="settings">
+        {'namespace' in explanation ? (
+          <div>
+            <dt>Namespace</dt>
+            <dd>
+              {formatNamespaceField('namespace')}, with a token of {formatNamespaceField('token_namespace')}
+            </dd>
+          </div>
+        ) : null}
         <div>
           <dt>Requested by</dt>
           <dd>
@@ -77,15 +98,20 @@ function Explanation({ explanation }: { readonly explanation: JsonObject }): JSX
         </div>
         <div>
           <dt>Required capability</dt>
-          <dd class="mono">{asStringArray(explanation['needed_capabilities']).join(' or ')}</dd>
+          <dd class="mono">{formatRequirement(asStringArray(explanation['needed_capabilities']))}</dd>
         </div>
         <div>
           <dt>Token policies</dt>
           <dd>
             {asStringArray(explanation['policies']).map((name) => (
-              <a key={name} class="tag" href={buildLink('access', ['policy', name])}>
-                {name}
-              </a>
+              <span key={name} class="tag">
+                <NamespacedLink
+                  namespace={asString(explanation['token_namespace'])}
+                  href={buildLink('access', ['policy', name])}
+                >
+                  {name}
+                </NamespacedLink>
+              </span>
             ))}
           </dd>
         </div>
@@ -96,6 +122,9 @@ function Explanation({ explanation }: { readonly explanation: JsonObject }): JSX
           <h3>
             Suggested rule <CopyButton text={suggested} />
           </h3>
+          {'suggested_rule_namespace' in explanation ? (
+            <p>Add it to a policy in the namespace {formatNamespaceField('suggested_rule_namespace')}.</p>
+          ) : null}
           <pre class="code">
             <HighlightedPolicy text={suggested} />
           </pre>
@@ -103,4 +132,11 @@ function Explanation({ explanation }: { readonly explanation: JsonObject }): JSX
       )}
     </section>
   );
+}
+
+/** A request needs any one of the capabilities, except that it needs `sudo` in addition. */
+function formatRequirement(capabilities: readonly string[]): string {
+  const anyOf = capabilities.filter((name) => name !== 'sudo');
+  const parts = [anyOf.join(' or '), capabilities.includes('sudo') ? 'sudo' : ''];
+  return parts.filter((part) => part !== '').join(anyOf.length > 1 ? ', and ' : ' and ');
 }
