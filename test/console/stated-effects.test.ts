@@ -156,3 +156,13 @@ browserTest('reports an intermediate CA that its parent has revoked', async ({ p
   await open(page, '#/certificates/child/issuers');
   await page.getByText('revoked, and still the default').first().waitFor();
 });
+
+for (const status of [{ stage: 'disabled' }, { stage: 'active', problem: 'the parent is sealed' }])
+  browserTest(`reports a failing external key of a CA whose rotation is ${status.stage}`, async ({ page }) => {
+    const data = { ...status, external_key_problem: 'issuer 1 cannot sign its CRL' };
+    await page.route('**/v1/pki/rotation', (route) => route.fulfill({ json: { data } }));
+    await open(page, '#/certificates/pki/issuers');
+    await page.getByRole('columnheader', { name: 'Issuer' }).waitFor();
+    const alerts = (await page.getByRole('alert').allInnerTexts()).map((text) => text.trim());
+    expect(alerts).toEqual([data.external_key_problem, status.problem ?? []].flat());
+  });

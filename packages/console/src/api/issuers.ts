@@ -98,6 +98,8 @@ export interface CaStatus {
   readonly rotation?: Rotation | undefined;
   /** The path of the mount that has revoked the default issuer. */
   readonly revokedBy?: string | undefined;
+  /** Why a key in an HSM or KMS cannot sign, whether or not the CA rotates. */
+  readonly externalKeyProblem?: string;
 }
 
 export async function readCaStatus(request: Requester, mount: string, signal?: AbortSignal): Promise<CaStatus> {
@@ -107,6 +109,7 @@ export async function readCaStatus(request: Requester, mount: string, signal?: A
   return {
     rotation: data['stage'] === 'disabled' ? undefined : parseRotation(data),
     revokedBy: asString(data['issuer_revoked_by']) || undefined,
+    externalKeyProblem: asString(data['external_key_problem']),
   };
 }
 
@@ -119,7 +122,7 @@ export function parseRotation(data: JsonObject): Rotation {
     nextStep: asString(data['next_step']),
     nextStepMs: Date.parse(asString(data['next_step_time'])),
     delayedBy: asString(data['delayed_by']),
-    problem: asString(data['problem']) || asString(data['external_key_problem']),
+    problem: asString(data['problem']),
     csr: asString(data['csr']),
     retiringIds: listIds('retiring'),
     taintedIds: listIds('tainted'),

@@ -25,7 +25,7 @@ export function IssuersView({ mount, type }: { readonly mount: string; readonly 
   );
   return (
     <QueryResult query={query} resource="the issuers">
-      {({ issuers, omitted, rotation, revokedBy }) => (
+      {({ issuers, omitted, rotation, revokedBy, externalKeyProblem = '' }) => (
         <>
           <ErrorMessage
             text={
@@ -34,6 +34,7 @@ export function IssuersView({ mount, type }: { readonly mount: string; readonly 
                 : `The default issuer is revoked at ${revokedBy}. Peers that check refuse its certificates.`
             }
           />
+          <ErrorMessage text={externalKeyProblem} />
           {rotation === undefined ? null : <RotationSummary rotation={rotation} />}
           {issuers.length === 0 ? (
             <EmptyState title="This mount has no issuer">
