@@ -1,10 +1,10 @@
 // An administrator and a team's member work with leases, certificates and services in a real browser.
 import { X509Certificate } from 'node:crypto';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import type { Locator, Page } from 'playwright-core';
+import type { Locator, Page, Route } from 'playwright-core';
 import { afterAll, describe, expect } from 'vitest';
 import { hire, password } from '../integration/access/team-people/people.fixture.ts';
-import { invite } from '../integration/workloads/hosts/enrolled-host.fixture.ts';
+import { HostMachine, invite } from '../integration/workloads/hosts/enrolled-host.fixture.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { type LargeInventory, seedLargeInventory } from '../support/large-inventory.fixture.ts';
 import { closeOnlyCopy, logInWithPassword, logOut } from './browser.ts';
@@ -64,6 +64,27 @@ browserTest("drops the refusal of a role when another role's name is typed", asy
   await row.getByText('permission denied').waitFor();
   await row.getByLabel('Role name').fill('shop-dev-orders');
   await row.getByText('permission denied').waitFor({ state: 'detached' });
+});
+
+describe('"Get credentials"', () => {
+  async function getCredentials(page: Page, respond: (route: Route) => Promise<void>): Promise<void> {
+    await page.route('**/v1/database/creds/shop-dev', respond);
+    await open(page, '#/credentials');
+    await findButton(page.getByRole('listitem').filter({ hasText: 'database/shop-dev' }), 'Get credentials').click();
+  }
+
+  const keyFields = {
+    rsa_private_key: { rsa_private_key: 'made-up-key' },
+    client_certificate: { client_certificate: 'made-up-certificate', private_key: 'made-up-key' },
+  };
+  for (const [type, fields] of Object.entries(keyFields))
+    browserTest(`shows the masked fields of the credential type ${type}`, async ({ page }) => {
+      await getCredentials(page, (route) => route.fulfill({ json: { data: { username: 'app', ...fields } } }));
+      const dialog = page.getByRole('dialog');
+      expect(await dialog.innerText()).not.toMatch(/password|made-up/i);
+      for (const button of await findButton(dialog, /^Show the/).all()) await button.click();
+      expect(await dialog.locator('code').allInnerTexts()).toEqual(['app', ...Object.values(fields)]);
+    });
 });
 
 describe('a lease', () => {
@@ -137,6 +158,34 @@ describe('a certificate', () => {
     await findButton(page.getByRole('dialog').filter({ hasText: serial }), 'Revoke').click();
     await row.getByText('revoked').waitFor();
     expect((await node.data('GET', `long/cert/${serial}`))['revocation_time']).toBeGreaterThan(0);
+  });
+
+  browserTest('names its requester before its revocation, or says why it cannot', async ({ page, node }) => {
+    const root = node.client;
+    await root.write('sys/mounts/asked/pki', { type: 'pki' });
+    await root.write('asked/pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '48h' });
+    await root.write('asked/pki/roles/web', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+    await root.write('sys/policies/acl/asker', {
+      policy: ['asked/*', 'sys/access/*']
+        .map((path) => `path "${path}" { capabilities = ["read", "list", "update"] }`)
+        .join('\n'),
+    });
+    await root.write('auth/userpass/users/rae', { password, token_policies: 'asker' });
+    const rae = await root.obtainToken('auth/userpass/login/rae', { password });
+    await rae.write('asked/pki/issue/web', { common_name: 'of-rae.example.com' });
+    await root.write('asked/pki/issue/web', { common_name: 'of-root.example.com' });
+    const expectQuestion = async (name: string, text: string): Promise<void> => {
+      await open(page, '#/certificates/asked%2Fpki');
+      await findButton(page, `Revoke ${name}.example.com`).click();
+      await page.getByRole('dialog').getByText(text).waitFor();
+      await findButton(page, 'Cancel').click();
+    };
+    await expectQuestion('of-rae', 'It was requested by rae.');
+    await expectQuestion('of-root', 'No entity of this namespace is known to have requested it.');
+    await logOut(page);
+    await logInWithPassword(page, 'rae', password);
+    await page.getByRole('navigation', { name: 'Sections' }).waitFor();
+    await expectQuestion('of-rae', 'Its requester could not be looked up, because that needs sudo');
   });
 
   browserTest('search continues past its first page, and a mistyped mount shows no other', async ({ page }) => {
@@ -256,4 +305,15 @@ describe('a service', () => {
     await invite(node, 'shop-dev', 'web-9');
     await waitForPoll(page.getByRole('row', { name: /^web-9 invited/ }));
   });
+});
+
+browserTest("links both spellings of an audit row's host to its report", async ({ page, node }) => {
+  await HostMachine.enrollIn(node, 'shop-dev', 'web1');
+  for (const host of ['web1', 'host-web1']) {
+    const data = { requests: [{ request_id: host, time: '2026-03-01T00:00:00Z', host }] };
+    await page.route('**/v1/sys/audit-query?*', (route) => route.fulfill({ json: { data } }));
+    await open(page, `#/audit?host=${host}`);
+    await page.getByRole('link', { name: host, exact: true }).click();
+    await page.getByRole('heading', { name: 'host-web1', level: 1 }).waitFor();
+  }
 });

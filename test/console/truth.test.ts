@@ -1,7 +1,8 @@
 // Tests that a page says only what it knows.
 import type { Page, Route } from 'playwright-core';
 import { expect } from 'vitest';
-import { createCa, findButton, open, setUpTwoUsers } from './two-users.ts';
+import { logInWithPassword, logOut } from './browser.ts';
+import { createCa, findButton, open, setUpTwoUsers, type TwoUsers } from './two-users.ts';
 
 const browserTest = setUpTwoUsers(async (node) => {
   await createCa(node);
@@ -91,6 +92,54 @@ browserTest('saves the input after a cancelled confirmation, and only then repor
   await findButton(page.getByRole('dialog'), 'Save').click();
   await page.getByText('The settings are saved').waitFor();
   expect(await node.data('GET', 'sys/mounts/pki/tune')).toMatchObject({ description: 'changed' });
+});
+
+/** Logs in as a user who may read the reports, the entity `idle` and the policy `unheld`, and has no sudo. */
+async function switchToReader({ page, node: { client: root } }: TwoUsers): Promise<void> {
+  const paths = ['sys/access/*', 'sys/secret-rotations', 'identity/entity/name/idle', 'sys/policies/acl/unheld'];
+  const policy = paths.map((path) => `path "${path}" { capabilities = ["read", "update"] }`).join('\n');
+  await root.write('sys/policies/acl/reader', { policy });
+  await root.write('auth/userpass/users/rex', { password: 'made-up', token_policies: 'reader' });
+  await logOut(page);
+  await logInWithPassword(page, 'rex', 'made-up');
+  await page.getByRole('navigation', { name: 'Sections' }).waitFor();
+}
+
+browserTest("says what a principal's report has not searched without sudo", async (users) => {
+  const { page, node } = users;
+  await node.client.write('identity/entity/name/idle', {});
+  await node.client.write('sys/policies/acl/unheld', { policy: '# None' });
+  const readSection = (name: string): Promise<string> => page.getByRole('region', { name, exact: true }).innerText();
+  await open(page, '#/access/principal/idle');
+  expect(await readSection('Holds')).toContain('No live credential was found.');
+  await switchToReader(users);
+  await open(page, '#/access/principal/idle');
+  expect(await readSection('Holds')).toContain('The credentials were not searched');
+  expect(await readSection('Policies')).toContain('No policy that you may see was found.');
+  await open(page, '#/access/principal/unheld');
+  expect(await readSection('Who has it')).toContain('Nobody that you may see was found.');
+});
+
+browserTest('does not say that no secret is due after a partial search', async (users) => {
+  const { page, node } = users;
+  await node.client.write('kv2/metadata/due', { rotate_by: '2020-01-01' });
+  await switchToReader(users);
+  await open(page, '#/access/rotations');
+  const list = page.getByRole('region', { name: 'Due within' });
+  expect(await list.innerText()).toContain('No secret that you may see is due.');
+  const data = { secrets: [], truncated: true };
+  await page.route('**/v1/sys/secret-rotations?*', (route) => route.fulfill({ json: { data } }));
+  await page.reload();
+  expect(await list.innerText()).toContain('more secrets may be due');
+});
+
+browserTest('searches the audit log from local midnight', async ({ page }) => {
+  const devTools = await page.context().newCDPSession(page);
+  await devTools.send('Emulation.setTimezoneOverride', { timezoneId: 'Asia/Tokyo' });
+  const request = page.waitForRequest('**/v1/sys/audit-query?*');
+  await open(page, '#/audit?since=2026-03-01');
+  const since = new URL((await request).url()).searchParams.get('since');
+  expect(Date.parse(since ?? '')).toBe(Date.parse('2026-03-01T00:00+09:00'));
 });
 
 const lostOutcomes: { readonly [name: string]: (route: Route) => Promise<void> } = {

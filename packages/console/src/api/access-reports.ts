@@ -53,6 +53,11 @@ export function canReadReport({ can }: Permissions, name: ReportName): boolean {
   return can(`sys/access/${name}`, postedReports.includes(name) ? 'update' : 'read');
 }
 
+/** Reports whether the principal report lists a principal's credentials, and finds a credential's holder. */
+export function canSearchCredentials(permissions: Permissions): boolean {
+  return canReadReport(permissions, 'principal') && permissions.can('sys/access/principal', 'sudo');
+}
+
 /** Like {@link mayDeny}, but false for a use that only may be denied, as after most changes of a role. */
 export function deniesKnownAccess(request: Requester, change: ProposedChange): Promise<boolean> {
   return readReport(request, 'impact', { changes: [change], limit: 1 }).then(

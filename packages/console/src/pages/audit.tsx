@@ -42,7 +42,10 @@ interface Page {
 }
 
 async function fetchPage(session: Session, query: URLSearchParams, after: string, signal?: AbortSignal): Promise<Page> {
-  const filters = filterNames.map((name) => [name, query.get(name) ?? ''] as const).filter(([, value]) => value !== '');
+  const filters = filterNames
+    .map((name) => [name, query.get(name) ?? ''] as const)
+    .filter(([, value]) => value !== '')
+    .map(([name, value]) => [name, name === 'since' ? resolveLocalDate(value) : value] as const);
   const { data, warnings } = await session.request('sys/audit-query', {
     query: Object.fromEntries([...filters, ...(after === '' ? [] : [['after', after] as const])]),
     signal,
@@ -55,6 +58,12 @@ async function fetchPage(session: Session, query: URLSearchParams, after: string
     nodes: asObjectArray(data['nodes']),
     warnings,
   };
+}
+
+/** Replaces a date with its local midnight, because the rows show local time and the server reads a date as UTC. */
+function resolveLocalDate(text: string): string {
+  const ms = /^\d{4}-\d\d-\d\d$/.test(text) ? Date.parse(`${text}T00:00`) : Number.NaN;
+  return Number.isNaN(ms) ? text : new Date(ms).toISOString();
 }
 
 /** Page for searching the audit logs of all nodes. */
@@ -257,12 +266,8 @@ function UserCell({ request }: { readonly request: JsonObject }): JSX.Element {
       {field('host') === '' ? null : (
         <>
           {' '}
-          on{' '}
-          <PrincipalLink
-            namespace={field('namespace')}
-            path={`identity/entity/name/${field('host')}`}
-            name={field('host')}
-          />
+          on {/* The field is the name of a host or of an entity. The report finds both by the bare name. */}
+          <PrincipalLink namespace={field('namespace')} path={field('host')} name={field('host')} />
         </>
       )}
       <p class="muted">

@@ -4,6 +4,7 @@ import { useSession } from '../api/session.ts';
 import { ConfirmButton } from '../components/confirm-button.tsx';
 import { downloadFile } from '../components/download.ts';
 import { ExpiryBar, formatLocalTime } from '../components/time.tsx';
+import { CertificateRequester } from '../reports/certificate-requester.tsx';
 
 interface CertificateTableProps {
   readonly mount: string;
@@ -46,10 +47,11 @@ export function CertificateTable({ mount, certificates, onChange }: CertificateT
                     question={`Revoke ${names[0] || serial}?`}
                     onConfirm={() => revokeCertificate(request, mount, serial).then(onChange)}
                   >
-                    Clients that check revocation will reject the certificate <code class="value">{serial}</code>
+                    <CertificateRequester mount={mount} serial={serial} /> Clients that check revocation will reject the
+                    certificate <code class="value">{serial}</code>
                     {names.length > 1 ? `, which is also for ${names.slice(1).join(', ')}` : ''}.
                     {isCa
-                      ? ' It is a CA, so they will also reject every certificate that it has issued, and it stops issuing.'
+                      ? ' It is a CA, so they will also reject every certificate that it has issued. It stops issuing only if it is in a PKI mount of this namespace.'
                       : ''}{' '}
                     This cannot be undone.
                   </ConfirmButton>

@@ -1,5 +1,6 @@
 import type { ObjectReference, PrincipalReport, ReportedRule } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
+import { canSearchCredentials } from '../../api/access-reports.ts';
 import { listMounts } from '../../api/mounts.ts';
 import { listAncestors, normalizeNamespace } from '../../api/namespace-path.ts';
 import { type Session, useSession } from '../../api/session.ts';
@@ -97,11 +98,21 @@ function renderThrough({ through }: { readonly through: readonly ObjectReference
   return through.length === 0 ? <small>directly</small> : <ObjectChain objects={through} />;
 }
 
-function Relations({ report: { principal }, select }: LoadedReport<PrincipalReport>): JSX.Element {
+function getQualifier({ is_restricted: isRestricted }: PrincipalReport): string {
+  return isRestricted ? ' that you may see' : '';
+}
+
+function Relations({ report, select }: LoadedReport<PrincipalReport>): JSX.Element {
+  const { principal } = report;
+  const qualifier = getQualifier(report);
   return (
     <>
       {principal.kind === 'policy' ? null : (
-        <PagedList title="Policies" source={select(({ policies }) => policies)} empty="No policy was found.">
+        <PagedList
+          title="Policies"
+          source={select(({ policies }) => policies)}
+          empty={`No policy${qualifier} was found.`}
+        >
           {(assignments) => (
             <Diagram
               label={`How ${principal.login_name ?? principal.name} gets each policy`}
@@ -131,7 +142,7 @@ function Relations({ report: { principal }, select }: LoadedReport<PrincipalRepo
       <PagedTable
         title={memberTitles[principal.kind] ?? 'Members'}
         source={select(({ members }) => members)}
-        empty={principal.kind in memberTitles ? 'Nobody was found.' : undefined}
+        empty={principal.kind in memberTitles ? `Nobody${qualifier} was found.` : undefined}
         columns={{ Principal: (member) => <ObjectChain objects={[member.principal]} />, Through: renderThrough }}
       />
     </>
@@ -140,7 +151,11 @@ function Relations({ report: { principal }, select }: LoadedReport<PrincipalRepo
 
 function Activity({ report, select }: LoadedReport<PrincipalReport>): JSX.Element {
   const { principal } = report;
-  const qualifier = report.is_restricted ? ' that you may see' : '';
+  const qualifier = getQualifier(report);
+  // A report is also restricted for the administrator of a child namespace, for whom the credentials are searched.
+  const noCredentialsText = canSearchCredentials(useSession().permissions)
+    ? `No live credential${qualifier} was found.`
+    : 'The credentials were not searched, because that needs sudo on sys/access/principal.';
   const isPolicy = principal.kind === 'policy';
   const ruleColumns: Columns<ReportedRule> = {
     Rule: ({ policy, rule }) => <PathLink namespace={policy.namespace} path={rule} />,
@@ -163,7 +178,7 @@ function Activity({ report, select }: LoadedReport<PrincipalReport>): JSX.Elemen
       <PagedTable
         title="Holds"
         source={select(({ holds }) => holds)}
-        empty={isPolicy || principal.kind === 'group' ? undefined : `No live credential${qualifier} was found.`}
+        empty={isPolicy || principal.kind === 'group' ? undefined : noCredentialsText}
         columns={credentialColumns}
       />
       <PagedTable

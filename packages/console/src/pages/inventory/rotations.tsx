@@ -14,6 +14,8 @@ import { buildLink } from '../../router.ts';
 
 const rotationNoticeDays = 14;
 const pollIntervalMs = 30_000;
+const restrictedNote = ' The list has only the secrets that you may see.';
+const truncatedNote = ' The search stopped at its limit, so more secrets may be due.';
 
 interface DueSecret {
   /** Relative to the selected namespace. Like `mount`, it ends with a slash unless it is empty. */
@@ -28,6 +30,8 @@ interface DueSecret {
 export function RotationsPage(): JSX.Element {
   const session = useSession();
   const [query] = useQuery('rotations', (signal) => listDueSecrets(session.request, signal), pollIntervalMs);
+  const isRestricted = !session.permissions.can('sys/secret-rotations', 'sudo');
+  const qualifier = isRestricted ? ' that you may see' : '';
   const columns: Columns<DueSecret> = {
     Secret: ({ namespace, mount, name }) => (
       <NamespacedLink
@@ -52,8 +56,12 @@ export function RotationsPage(): JSX.Element {
           <PagedTable
             title={`Due within ${rotationNoticeDays} days`}
             source={{ items: secrets, total: secrets.length }}
-            hint={`Write a new version of each secret.${isTruncated ? ' More secrets are due than this list shows.' : ''}`}
-            empty="No secret is due. Set a rotation date on a secret's page."
+            hint={`Write a new version of each secret.${isRestricted ? restrictedNote : ''}${isTruncated ? truncatedNote : ''}`}
+            empty={
+              isTruncated
+                ? `No due secret${qualifier} was found.${truncatedNote}`
+                : `No secret${qualifier} is due. Set a rotation date on a secret's page.`
+            }
             columns={columns}
           />
         )}
