@@ -210,3 +210,13 @@ browserTest('generates a CA that expires at "Not after" in the CA guide', async 
   await page.getByLabel('Not after', { exact: true }).fill('2099-01-01T00:00:00Z');
   expect(await generateCa(page, node.client, 'dated')).toEqual(new Date('2099-01-01T00:00:00Z'));
 });
+
+for (const status of [{ stage: 'disabled' }, { stage: 'active', problem: 'the parent is sealed' }])
+  browserTest(`reports a failing external key of a CA whose rotation is ${status.stage}`, async ({ page }) => {
+    const data = { ...status, external_key_problem: 'issuer 1 cannot sign its CRL' };
+    await page.route('**/v1/pki/rotation', (route) => route.fulfill({ json: { data } }));
+    await open(page, '#/certificates/pki/issuers');
+    await page.getByRole('columnheader', { name: 'Issuer' }).waitFor();
+    const alerts = (await page.getByRole('alert').allInnerTexts()).map((text) => text.trim());
+    expect(alerts).toEqual([data.external_key_problem, status.problem ?? []].flat());
+  });
