@@ -79,6 +79,8 @@ export interface TestRelayOptions {
   /** Without a login, it defaults to the root token. */
   readonly token?: string;
   readonly checkIntervalMs?: number;
+  /** Replaces the node's address, as a proxy does. */
+  readonly address?: string;
 }
 
 export interface TestRelay extends AsyncDisposable {
@@ -92,8 +94,8 @@ export interface TestRelay extends AsyncDisposable {
 }
 
 export async function startRelay(node: TestNode, path: string, options: TestRelayOptions = {}): Promise<TestRelay> {
-  const { login, token = node.rootToken, checkIntervalMs } = options;
-  const connection = { addresses: [node.http], attemptsMax: 2, ...(login === undefined && { token }) };
+  const { login, token = node.rootToken, checkIntervalMs, address = node.http } = options;
+  const connection = { addresses: [address], attemptsMax: 2, ...(login === undefined && { token }) };
   const client = openHttpClient(connection);
   const logged: string[] = [];
   const log = (message: string): number => logged.push(message);

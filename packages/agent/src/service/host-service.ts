@@ -7,18 +7,13 @@ import { debounceMsMax } from '../changes/limits.ts';
 import { parseSpiffeRolePath } from '../config/parse-workloads.ts';
 import type { AgentContext } from '../workload/context.ts';
 import type { SpiffeSpec, Workload, WorkloadLogin, WorkloadStatus } from '../workload/options.ts';
+import { isTemporary } from '../workload/send-request.ts';
 import { type DeliveryClient, DeliveryRequestError, type ServiceResponse, toRequestError } from './delivery-client.ts';
 import { HealthMonitor } from './health-monitor.ts';
 import { type HeldSecret, mergeSecrets, updateSecrets } from './held-secrets.ts';
 import { HostRollout } from './host-rollout.ts';
 import { type Definition, getDefinitionPath, getLoginRole } from './read-definition.ts';
-import {
-  DefinitionError,
-  isTemporary,
-  type ServiceOptions,
-  ServiceWorkload,
-  type StartOptions,
-} from './service-workload.ts';
+import { DefinitionError, type ServiceOptions, ServiceWorkload, type StartOptions } from './service-workload.ts';
 
 export type HostServiceOptions = ServiceOptions & {
   readonly login: Extract<WorkloadLogin, { readonly kind: 'host' }>;

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { RequestError } from '@lockstep/client/request-error';
-import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { getErrorMessage } from '@lockstep/contract/errors';
 import { removeWorkloadDirectory } from '../directory/workload-directory.ts';
 import type { FileSpec } from '@lockstep/service/delivery/file-spec';
@@ -10,7 +9,7 @@ import { markOutdated } from '../workload/delivered-files.ts';
 import { createLoggedHealth, type ItemHealth } from '../workload/item-health.ts';
 import type { StateStore } from '../workload/machine.ts';
 import type { ServiceSpec, SpiffeSpec, WorkloadOptions, WorkloadStatus, StartedWorkload } from '../workload/options.ts';
-import { isRefusedAs } from '../workload/send-request.ts';
+import { isTemporary } from '../workload/send-request.ts';
 import { revokeWorkload } from '../workload/workload-state.ts';
 import type { HealthMonitor } from './health-monitor.ts';
 import { type HeldSecret, type Revision, updateSecrets } from './held-secrets.ts';
@@ -54,10 +53,6 @@ interface Running {
 
 /** The cluster has answered, and the service cannot follow the answer. */
 export class DefinitionError extends Error {}
-
-/** Reports whether a failure says nothing about the service's access. */
-export const isTemporary = (error: RequestError): boolean =>
-  isTransientFailure(error.outcome) || isRefusedAs(error, 'deadline-exceeded', 'outcome-unknown', 'internal');
 
 /**
  * Runs the workload that a service's definition describes, and restarts it when the definition changes. The workload's

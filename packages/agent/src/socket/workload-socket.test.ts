@@ -7,10 +7,13 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client, compressionAlgorithms, credentials, Metadata, type MethodDefinition, status } from '@grpc/grpc-js';
+import { RequestError } from '@lockstep/client/request-error';
 import type { SpiffeBundle } from '@lockstep/client/rotation/trust-bundle';
 import { Secret } from '@lockstep/contract/secret';
 import { SignJWT } from 'jose';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { createSvidLogin } from '../relay/svid-login.ts';
+import { buildLoginFields } from '../login/login-methods.ts';
 import type { SpiffeIdentity } from './identity.ts';
 import { inputBurstBytes, inputBytesPerSecond } from './limits.ts';
 import { callsMax } from './call-admission.ts';
@@ -178,6 +181,18 @@ describe('the Workload API', () => {
     expect(await fetchJwt('a', 'b')).toBe(second);
     state.nowMs = 150_000;
     await expect(fetchJwt('a', 'b')).rejects.toThrow('14 UNAVAILABLE: no node responds');
+  });
+
+  it("tells a relay's login whether the cluster has denied the JWT-SVID, or has only failed", async () => {
+    const { path, state } = await open();
+    const logIn = (code: 'denied' | 'unavailable'): Promise<unknown> => {
+      state.beforeMint = () => Promise.reject(new RequestError({ kind: 'refused', code, message: code }));
+      return buildLoginFields(createSvidLogin('orders', path)).catch((error: unknown) => error);
+    };
+    expect(await logIn('denied')).toMatchObject({ code: 'denied' });
+    expect(await logIn('unavailable')).not.toMatchObject({ code: 'denied' });
+    rmSync(path);
+    expect(await logIn('unavailable')).toMatchObject({ code: 'denied' });
   });
 
   it('does not reuse a JWT-SVID whose key has left the bundle', async () => {

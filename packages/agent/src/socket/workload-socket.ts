@@ -1,9 +1,11 @@
 import { createServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { Server } from '@grpc/grpc-js';
+import { Server, status } from '@grpc/grpc-js';
+import { getErrorMessage } from '@lockstep/contract/errors';
 import { WireError, WireReader } from '@lockstep/contract/wire';
-import type { AddMethod } from '../grpc-methods.ts';
+import { type AddMethod, StatusError } from '../grpc-methods.ts';
 import { listenInDirectory } from '../listen-in-directory.ts';
+import { isRefusedAs } from '../workload/send-request.ts';
 import { createCallAdmission } from './call-admission.ts';
 import type { IdentitySource } from './identity.ts';
 import { IdentityFeed } from './identity-feed.ts';
@@ -82,7 +84,10 @@ function createGrpcServer(source: IdentitySource, feed: IdentityFeed, pacer: Inp
   });
   const mint: IdentitySource['mintJwt'] = async (audience) => {
     await pacer.waitForTurn(mintChargeBytes);
-    return await source.mintJwt(audience);
+    return await source.mintJwt(audience).catch((error: unknown) => {
+      // SPIFFE Workload API §6.2.1 has this code for a client that is not authorized.
+      throw isRefusedAs(error, 'denied') ? new StatusError(status.PERMISSION_DENIED, getErrorMessage(error)) : error;
+    });
   };
   const add: AddMethod = (method, handler) => {
     const requestDeserialize = (bytes: Buffer): unknown => {

@@ -1,5 +1,6 @@
 import type { AppliedOutcome, ErrorCode, JsonObject, RequestOptions } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
+import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import type { Requester } from './options.ts';
 
 interface Request {
@@ -29,3 +30,7 @@ export async function fetchResponse(
 export function isRefusedAs(error: unknown, ...codes: readonly ErrorCode[]): boolean {
   return error instanceof RequestError && codes.includes(error.code);
 }
+
+/** Reports whether a failure says nothing about the caller's access. */
+export const isTemporary = (error: RequestError): boolean =>
+  isTransientFailure(error.outcome) || isRefusedAs(error, 'deadline-exceeded', 'outcome-unknown', 'internal');

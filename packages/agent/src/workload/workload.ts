@@ -1,6 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { RequestError } from '@lockstep/client/request-error';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { ApiProxy } from '../api-proxy/api-proxy.ts';
 import type { BundleSequences } from '../bundle-report/bundle-reports.ts';
@@ -26,6 +27,7 @@ import type {
   DeliveryOutcome,
 } from './options.ts';
 import { runReloadCommand } from './reload-command.ts';
+import { isTemporary } from './send-request.ts';
 import { StateFile } from './state-file.ts';
 import type { RunStep } from './step-queue.ts';
 import { FileRenderer, type FileSet, listWorkloadFiles, type WorkloadFile } from './workload-files.ts';
@@ -95,6 +97,8 @@ class RunningWorkload implements StartedWorkload {
   #failedDigest = '';
   /** Whether the program has loaded files of this definition. Another definition starts another workload. */
   #hasLoadedDefinition: boolean;
+  /** Whether the cluster was paused when it last answered that question. */
+  #isClusterPaused = false;
   #pinned: readonly PinnedSecret[] = [];
   /**
    * The workload is not reported as ready until its first reload ends or this time passes. Otherwise that reload would
@@ -333,9 +337,9 @@ class RunningWorkload implements StartedWorkload {
   }
 
   /**
-   * A relay that starts while the cluster is paused gets no account, so its program would stay down. A reload for a new
-   * token or certificate therefore waits. One for another definition or KV version does not: a paused cluster assigns
-   * those only if an operator has withdrawn the previous one.
+   * A relay that starts while the cluster is paused or unavailable gets no account, so its program would stay down. A
+   * reload for a new token or certificate therefore waits. One for another definition or KV version does not: a paused
+   * cluster assigns those only if an operator has withdrawn the previous one.
    *
    * @throws If the reload must wait.
    */
@@ -347,8 +351,11 @@ class RunningWorkload implements StartedWorkload {
     // The last delivery may predate the restore.
     const outcome = await login.host.request('read', 'sys/hosts/self', {}, { signal });
     signal.throwIfAborted();
-    if (outcome.kind === 'applied' && outcome.data['paused'] === true)
-      throw new Error('the reload waits for lockstep lease resume, because a new relay would get no database account');
+    if (outcome.kind === 'applied') this.#isClusterPaused = outcome.data['paused'] === true;
+    const reason = 'because a new relay would get no database account';
+    if (this.#isClusterPaused) throw new Error(`the reload waits for lockstep lease resume, ${reason}`);
+    if (outcome.kind !== 'applied' && isTemporary(new RequestError(outcome)))
+      throw new Error(`the reload waits for the cluster, ${reason}: ${outcome.message}`);
   }
 
   /** Opens the socket, also after someone has deleted it. */

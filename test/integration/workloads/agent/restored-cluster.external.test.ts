@@ -140,3 +140,21 @@ test('a restart of the agent during the pause does not reload a service with a r
   await waitUntil(() => listReloads() !== '' || machine.logged.join().includes('the reload waits'));
   expect(listReloads()).toBe('');
 }, 180_000);
+
+test('a failed request during the pause does not reload a service with a relay', async () => {
+  const { node, machine, listReloads } = await restoreUnderService();
+  const countAttempts = (): number =>
+    machine.agent?.status().workloads[0]?.items.find(({ name }) => name === 'reload')?.failures ?? 0;
+  const expectNoReload = async (): Promise<void> => {
+    const attempts = countAttempts();
+    await expect.poll(() => listReloads() !== '' || countAttempts() > attempts, { timeout: 60_000 }).toBe(true);
+    expect(listReloads()).toBe('');
+  };
+  // A sealed node answers each request with 503.
+  await node.client.write('sys/seal', {});
+  await expectNoReload();
+  // A new process has not seen the pause.
+  await machine.agent?.stop();
+  await machine.startAgent();
+  await expectNoReload();
+}, 240_000);

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { RequestError } from '@lockstep/client/request-error';
-import { waitAtMost } from '@lockstep/client/waits';
+import { resolveUndefinedOnAbort } from '@lockstep/client/waits';
 import { revokeLease } from '../../sources/lease.ts';
 import { refuse } from '../../sources/read-secret.ts';
-import { fetchResponse } from '../../workload/send-request.ts';
+import { fetchResponse, isTemporary } from '../../workload/send-request.ts';
 import type { RelayContext } from '../context.ts';
 import {
   roundingMsMax,
@@ -36,6 +36,8 @@ export class DynamicRole implements AccountSource {
   #retryAtMs: number | undefined;
   /** Kept until a read succeeds, so that the cluster revokes an account whose response was lost. */
   #idempotencyKey = randomUUID();
+  /** Whether the pause was the cause of the last refusal of an account. A temporary failure does not change it. */
+  #isPaused = false;
 
   /** @throws {RequestError} If the first account cannot be obtained. */
   static async open(context: RelayContext, path: string): Promise<DynamicRole> {
@@ -105,16 +107,20 @@ export class DynamicRole implements AccountSource {
   /**
    * Reports whether the relay is entitled to a new account, and only the pause after a restore prevents it. The restore
    * has lost the leases that are newer than its snapshot, but their accounts work until `lockstep lease resume`.
+   *
+   * Without a definite answer, a known pause is taken to continue. Otherwise the relay asks again for a limited time.
    */
   async #isReplacementPaused(held: LeasedAccount): Promise<boolean> {
-    const ask = async (): Promise<boolean> => {
+    const timeout = AbortSignal.timeout(replacementWaitMsMax);
+    const ask = async (): Promise<void> => {
       if (held !== this.#current) await this.#current.check();
-      if (!this.#needsAccount) return false;
-      await this.#replacements.requestRun();
-      return false;
+      while (this.#needsAccount && !timeout.aborted) {
+        const mayRetry = await this.#replacements.requestRun().then(() => false, isTemporaryFailure);
+        if (!mayRetry || this.#isPaused) return;
+      }
     };
-    const isPause = (error: unknown): boolean => error instanceof RequestError && error.subcode === 'paused';
-    return (await waitAtMost(ask().catch(isPause), replacementWaitMsMax)) === true;
+    await resolveUndefinedOnAbort(ask(), timeout);
+    return this.#needsAccount && this.#isPaused;
   }
 
   get #needsAccount(): boolean {
@@ -130,7 +136,9 @@ export class DynamicRole implements AccountSource {
     const { login, onEnd } = this.#context;
     try {
       await this.#replace();
+      this.#isPaused = false;
     } catch (error) {
+      if (!isTemporaryFailure(error)) this.#isPaused = error instanceof RequestError && error.subcode === 'paused';
       if (login === undefined && this.latest.hasEnded && isDenial(error))
         onEnd(`the relay has no account from ${this.#path}: ${error.message}`);
       throw error;
@@ -174,6 +182,8 @@ export class DynamicRole implements AccountSource {
     this.#retryAtMs = retryAtMs;
   }
 }
+
+const isTemporaryFailure = (error: unknown): boolean => error instanceof RequestError && isTemporary(error);
 
 /** Reads the role's credentials, which creates an account. If that fails, it releases the token. */
 async function issueAccount(

@@ -143,10 +143,11 @@ export class LeasedAccount {
     if (state.kind === 'ended' && state.isRevoking) return false;
     if (!(await this.#options.mayOutliveLease())) return false;
     if (state.kind === 'ended') return true;
-    // The token was either lost or revoked. Only a revocation leaves its lease behind.
+    // The token was lost, has expired in the snapshot, or was revoked. Only a revocation marks its lease, and a later
+    // check finds a mark that this one misses.
     const lookup = this.#lookUpWithNewToken().catch(() => undefined);
     const found = await waitAtMost(lookup, replacementWaitMsMax);
-    return found?.kind === 'ended' && !found.isRevoking;
+    return !(found?.kind === 'ended' && found.isRevoking);
   }
 
   async #lookUpWithNewToken(): Promise<LeaseState> {

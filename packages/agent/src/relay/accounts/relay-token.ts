@@ -7,6 +7,7 @@ import { refuse } from '../../sources/read-secret.ts';
 import type { Requester } from '../../workload/options.ts';
 import type { RelayContext } from '../context.ts';
 import { roundingMsMax } from '../limits.ts';
+import { isDenial } from './account-source.ts';
 import { Lifetime } from './lifetime.ts';
 
 /** The increment with which a renewal finds a token's maximum lifetime. It is Vault's default maximum, 32 days. */
@@ -32,7 +33,7 @@ export interface RelayToken extends Requester {
 export async function obtainToken(context: RelayContext): Promise<RelayToken> {
   const { client, connection, now, onError } = context;
   const login = context.login ?? { method: 'token', token: () => connection.token ?? '' };
-  const session = openSession(client, { connection, login, onError });
+  const session = openSession(client, { connection, login, onError, wrapLogin: keepDenial });
   const id = Secret.fromText(await session.getToken().finally(session.close));
   const request: Requester['request'] = (operation, path, data, options) =>
     session.request(operation, path, data, { ...options, token: id.revealText() });
@@ -46,6 +47,16 @@ export async function obtainToken(context: RelayContext): Promise<RelayToken> {
     return { request, lifetime, renewIfDue: () => renewIfDue({ request }, lifetime, now), release };
   } catch (error) {
     await session.logOut();
+    throw error;
+  }
+}
+
+/** A session reports each failure to obtain its credential as temporary, even a denied JWT-SVID. */
+async function keepDenial(logIn: () => Promise<Outcome>): Promise<Outcome> {
+  try {
+    return await logIn();
+  } catch (error) {
+    if (isDenial(error)) return error.outcome;
     throw error;
   }
 }
