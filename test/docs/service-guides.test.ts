@@ -203,6 +203,57 @@ describe('on a host', () => {
     expect(await site.runOnHost('stat -c %U ~shop-production-orders')).toContain('shop-production-orders');
   });
 
+  describe('a program behind a relay', () => {
+    /** Defines a service with a relay. The database takes 12 seconds for each of the `slow` statements. */
+    async function defineService(name: string, slow: 'creation' | 'revocation'): Promise<void> {
+      const { client } = site.node;
+      const statements = {
+        creation: [`CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`],
+        revocation: ['DROP ROLE "{{name}}"'],
+      };
+      statements[slow].unshift('SELECT pg_sleep(12)');
+      await client.write(`database/config/${name}`, {
+        plugin_name: 'postgresql-database-plugin',
+        connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${site.postgresql.port}/postgres`,
+        allowed_roles: name,
+        ...site.postgresql.admin,
+      });
+      await client.write(`database/roles/${name}`, {
+        db_name: name,
+        creation_statements: statements.creation,
+        revocation_statements: statements.revocation,
+      });
+      const env = { KEY: `secret/shop/production/${name}#key`, DATABASE_URL: { relay: `database/creds/${name}` } };
+      await site.run(`lockstep kv put secret/shop/production/${name} key=good`);
+      await client.write(`sys/services/${name}`, { env });
+      onTestFinished(async () => {
+        await site.runOnHost(`systemctl stop ${name}`);
+        await client.call('DELETE', `sys/services/${name}`);
+      });
+    }
+
+    test.each(['creation', 'revocation'] as const)("fails add-service despite an account's slow %s", async (slow) => {
+      const name = `shop-production-${slow}`;
+      await defineService(name, slow);
+      // A program that runs briefly passes some checks before the revocation starts.
+      const command = slow === 'creation' ? 'false' : 'sleep 2';
+      await expect(site.runOnHost(`lockstep agent add-service ${name} -- ${command}`)).rejects.toThrow(
+        /exited after|its program is not running/,
+      );
+    });
+
+    test('may start slowly, and halts a rollout if it exits', async () => {
+      const name = 'shop-production-trial';
+      await defineService(name, 'creation');
+      await site.runOnHost(`echo '[ "$KEY" = good ] && exec sleep 600' > /opt/trial
+        lockstep agent add-service ${name} -- sh /opt/trial`);
+      await site.run(`lockstep kv put secret/shop/production/${name} key=bad`);
+      await expect(site.run(`lockstep service rollout ${name} --wait=2m`)).rejects.toMatchObject({
+        stdout: expect.stringContaining('the health check did not pass'),
+      });
+    });
+  });
+
   test('a job calls an API through nginx with a key that it cannot read or redirect', async () => {
     const { http: apiPort, grpc: proxyPort } = await reservePorts();
     const issued = await site.node.client.write('pki/issue/shop-production', { common_name: 'shop.example.com' });

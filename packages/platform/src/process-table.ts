@@ -35,6 +35,28 @@ export function selectRunning(
   );
 }
 
+/** Returns whether a process has a child. Needs Linux. */
+export function hasChild(pid: number): boolean {
+  // The kernel's list saves a scan of all processes, but is optional, and can omit a child (proc_tid_children(5)).
+  return Boolean(readProcText(`${pid}/task/${pid}/children`)) || listDescendants([pid], 'linux').length > 0;
+}
+
+/**
+ * Returns the program and the arguments of a process, or undefined if it does not exist or is hidden. The list is empty
+ * for a zombie. Needs Linux.
+ */
+export function readCommandLine(pid: number): readonly string[] | undefined {
+  return readProcText(`${pid}/cmdline`)?.split('\0').filter(Boolean);
+}
+
+function readProcText(path: string): string | undefined {
+  try {
+    return readFileSync(`/proc/${path}`, 'utf8');
+  } catch {
+    return undefined;
+  }
+}
+
 /** Finds the nearest ancestor that runs a program, and its child on the way to this process. Needs Linux. */
 export function findAncestor(program: string): { readonly pid: number; readonly childPid: number } | undefined {
   let child = readProcFile('self');

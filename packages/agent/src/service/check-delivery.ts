@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getErrorMessage } from '@lockstep/contract/errors';
 import type { HealthSpec, WorkloadOptions, StartedWorkload } from '../workload/options.ts';
-import { runReloadCommand } from '../workload/reload-command.ts';
+import { runHealthCommand } from './health-command.ts';
 import { healthIntervalMs, trialDeliveryTimeoutMs } from './limits.ts';
 
 /** Interval between the tests whether that delivery has finished. */
@@ -34,18 +34,15 @@ export async function checkDelivery(check: DeliveryCheck, signal: AbortSignal): 
 }
 
 /** A program can crash just after its start, so one success is not enough. */
-async function checkHealth(
-  check: DeliveryCheck,
-  { command, timeoutMs }: HealthSpec,
-  stopped: AbortSignal,
-): Promise<void> {
+async function checkHealth(check: DeliveryCheck, health: HealthSpec, stopped: AbortSignal): Promise<void> {
+  const { command, timeoutMs } = health;
   const timeout = AbortSignal.timeout(timeoutMs);
   const signal = AbortSignal.any([stopped, timeout]);
   let reason = `${command[0]} was too slow`;
   for (let successes = 0; successes < healthSuccessesMin;) {
     try {
       await sleep(healthIntervalMs, undefined, { signal, ref: false });
-      await runReloadCommand(command, check, signal);
+      await runHealthCommand(health, check, signal);
       successes++;
     } catch (cause) {
       if (timeout.aborted || stopped.aborted)

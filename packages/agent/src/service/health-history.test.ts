@@ -45,3 +45,12 @@ it('does not add up the successes before and after a reload', () => {
   expect(listChanges((at) => at < 11, [5])).not.toMatch(/^healthy/);
   expect(listChanges(() => true, [5])).toBe('healthy 15');
 });
+
+it('counts a success only until the start of its command', () => {
+  const history = new HealthHistory(30_000);
+  history.record(undefined, 0, -Infinity);
+  history.record(undefined, 11_000, -Infinity, 5_000);
+  expect(history.state).toBe('starting');
+  history.record(undefined, 13_000, -Infinity, 12_000);
+  expect(history.state).toBe('healthy');
+});

@@ -31,13 +31,15 @@ export class HealthHistory {
   /**
    * @param error - Undefined if the command has succeeded.
    * @param reloadedMs - When the reload command last ran. A reload may interrupt the program, and may repair it.
+   * @param startedMs - When the command started. It may have tested the program at any time since then, so a period of
+   *   successes lasts only from the end of the first to the start of the last.
    */
-  record(error: string | undefined, nowMs: number, reloadedMs: number): void {
+  record(error: string | undefined, nowMs: number, reloadedMs: number, startedMs: number = nowMs): void {
     if (error !== undefined) return this.#recordFailure(error, nowMs, reloadedMs);
     this.#passingSinceMs ??= nowMs;
     // A reload can replace the program, so the earlier successes say nothing about the new one.
     const sinceMs = this.state === 'healthy' ? this.#passingSinceMs : Math.max(this.#passingSinceMs, reloadedMs);
-    if (nowMs - sinceMs < (this.#crashedMs > reloadedMs ? crashLoopPeriodMs : healthyAfterMs)) return;
+    if (startedMs - sinceMs < (this.#crashedMs > reloadedMs ? crashLoopPeriodMs : healthyAfterMs)) return;
     this.state = 'healthy';
     this.error = undefined;
     this.#failingSinceMs = undefined;

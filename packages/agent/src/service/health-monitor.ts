@@ -2,8 +2,8 @@ import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { getErrorMessage } from '@lockstep/contract/errors';
 import { createLoggedHealth, type ItemHealth, type Log } from '../workload/item-health.ts';
 import type { HealthSpec, HealthState, ItemStatus } from '../workload/options.ts';
-import { runReloadCommand } from '../workload/reload-command.ts';
 import type { DeliveryCheck } from './check-delivery.ts';
+import { runHealthCommand } from './health-command.ts';
 import { HealthHistory } from './health-history.ts';
 import { healthIntervalMs } from './limits.ts';
 
@@ -60,12 +60,10 @@ export class HealthMonitor {
     const { health, getWorkload, onStatusChange } = this.#options;
     const history = this.#history;
     const before = this.state;
-    const error = await runReloadCommand(health.command, this.#options, signal, health.timeoutMs).then(
-      () => undefined,
-      getErrorMessage,
-    );
+    const startedMs = performance.now();
+    const error = await runHealthCommand(health, this.#options, signal).then(() => undefined, getErrorMessage);
     signal.throwIfAborted();
-    history.record(error, performance.now(), getWorkload()?.getLastReloadMs() ?? -Infinity);
+    history.record(error, performance.now(), getWorkload()?.getLastReloadMs() ?? -Infinity, startedMs);
     if (history.state === 'healthy') this.#item.succeed();
     else if (history.state === 'unhealthy' && error !== undefined) this.#item.fail(history.error);
     if (history.state !== before) onStatusChange?.();

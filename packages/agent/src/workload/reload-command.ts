@@ -6,7 +6,8 @@ import type { WorkloadOptions } from './options.ts';
 /** Time after which a reload command is killed. systemd allows a service 90 seconds to reload. */
 const reloadTimeoutMs = 100_000;
 
-const searchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+/** The `PATH` of the commands that the agent runs. */
+export const searchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /**
  * Runs a reload or health command without a shell. It does not inherit the agent's environment, which may hold

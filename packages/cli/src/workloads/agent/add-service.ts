@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { findServiceAccount } from '@lockstep/agent/config/accounts';
 import { readAgentConfig } from '@lockstep/agent/config/agent-config';
 import { readAgentStatus, reportRestart } from '@lockstep/agent/daemon/read-status';
+import { runHealthCommand } from '@lockstep/agent/service/health-command';
 import { shell } from '@lockstep/contract/command-line';
 import { describeUnquotedFile } from '@lockstep/service/delivery/files-variable';
 import { createLocalError } from '../../program/failure.ts';
@@ -30,6 +31,8 @@ const unitFolders = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map((
 const startCheckIntervalMs = 1_000;
 /** Time limit for the agent's result. It exceeds the longest `health_timeout`. */
 const startTimeoutMs = 240_000;
+/** Time limit for `systemctl` in the last check of a started program. */
+const lastCheckTimeoutMs = 30_000;
 
 /** Runs `lockstep agent add-service`. Repeating it is safe, and restarts the program. */
 export async function addService(
@@ -76,15 +79,22 @@ export async function addService(
 
 /** Waits for the agent's result, because the health command must pass as the agent runs it. */
 async function findStartProblem(directory: string, name: string): Promise<string | undefined> {
+  const unit = `${name}.service`;
   await reportRestart(directory, name);
   for (const deadlineMs = performance.now() + startTimeoutMs; performance.now() < deadlineMs;) {
     await sleep(startCheckIntervalMs);
-    if (spawnSync('systemctl', ['is-active', `${name}.service`]).status !== 0) return 'exited after it started';
+    if (spawnSync('systemctl', ['is-active', unit]).status !== 0) return 'exited after it started';
     const status = (await readAgentStatus(directory, { names: [name], waitMs: 0 }))?.workloads[0];
     if (status?.health === undefined) return 'was started, but the agent has not loaded its health command';
     if (status.health === 'starting') continue;
     const errors = status.items.flatMap((item) => (item.error === undefined ? [] : `${item.name}: ${item.error}`));
-    return status.isReady ? undefined : `was started, but is not ready: ${formatPrintable(errors.join('; '))}`;
+    if (!status.isReady) return `was started, but is not ready: ${formatPrintable(errors.join('; '))}`;
+    // The program may have exited since the agent's last check.
+    const health = { command: ['systemctl', 'is-active', unit], timeoutMs: lastCheckTimeoutMs };
+    return await runHealthCommand(health, status, new AbortController().signal).then(
+      () => undefined,
+      () => 'exited after it started',
+    );
   }
   return 'was started, but its health check has no result';
 }
