@@ -14,8 +14,20 @@ export type TeamPerson = {
 
 export type TeamPeople = { readonly people: readonly TeamPerson[] };
 
-/** If `state` is `invited`, the response also has the fields of `sys/users/NAME/invite`. */
-export type AddedPerson = { readonly name: string; readonly state: 'added' | 'unchanged' | 'invited' };
+export type TeamMembership = Pick<TeamPerson, 'role' | 'environments'>;
+
+/**
+ * The membership includes the roles that she had before. If `state` is `invited`, the response also has the fields of
+ * `sys/users/NAME/invite`.
+ */
+export type AddedPerson = TeamMembership & { readonly name: string; readonly state: 'added' | 'unchanged' | 'invited' };
+
+/** Returns the words that complete "she is …", such as `a member of shop`. */
+export function formatMembership({ role, environments }: TeamMembership, team: string): string {
+  const admission = `admitted to ${environments.join(', ')}`;
+  if (role === 'guest') return `${admission} of ${team}`;
+  return role === 'lead' || environments.length === 0 ? `a ${role} of ${team}` : `a member of ${team}, ${admission}`;
+}
 
 export type RemovedPerson = {
   readonly name: string;

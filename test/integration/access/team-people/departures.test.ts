@@ -1,14 +1,14 @@
 import type { PathReport } from '@lockstep/reports/access-reports';
-import type { TeamExposures } from '@lockstep/reports/team-people';
+import type { TeamExposures, TeamPeople } from '@lockstep/reports/team-people';
 import { afterAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../../support/cluster/test-cluster.ts';
 import { getAt } from '../../../support/get-at.ts';
 import type { TestClient } from '../../../support/test-client.ts';
 import { waitUntil } from '../../../support/wait.ts';
 import { grantPolicy } from '../../../support/tenants.fixture.ts';
-import { logInOnHost, rule } from '../../workloads/services/team.fixture.ts';
+import { logInOnHost, logInWithJwt, rule } from '../../workloads/services/team.fixture.ts';
 import { createShop, setEnvironments } from '../teams/teams.fixture.ts';
-import { hire, password, remove, writeLeasingRole } from './people.fixture.ts';
+import { hire, invite, password, readRefusal, remove, writeLeasingRole } from './people.fixture.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());
@@ -211,6 +211,45 @@ describe('a departure', () => {
     await service.read('secret/data/shop/dev/laptop');
     await oli.write('sys/hosts/groups/shop-dev-laptop/remove', { name: 'laptop' });
     expect(listNames((await remove(lead, 'oli')).replace)).toEqual(['secret secret/shop/dev/laptop']);
+  });
+});
+
+describe('a name that stands for several', async () => {
+  const shop = await createShop(node, 'namesakes');
+  const path = 'sys/teams/shop/people/remove';
+  const listNamed = async (name: string) =>
+    (await shop.lead.read<TeamPeople>('sys/teams/shop/people/list')).people.filter((one) => one.name === name);
+  const role = { role_type: 'jwt', user_claim: 'sub', groups_claim: 'groups', bound_audiences: ['lockstep'] };
+  await shop.admin.write('auth/jwt/role/staff', role);
+
+  test('withdraws an invitation, and leaves the person who has joined through a group', async () => {
+    await invite(shop.lead, 'sam');
+    const canonical_id = await shop.admin.write('identity/group', { name: 'staff', type: 'external' }, 'data.id');
+    const mount_accessor = await shop.admin.read('sys/auth/jwt', 'data.accessor');
+    await shop.admin.write('identity/group-alias', { name: 'staff', canonical_id, mount_accessor });
+    await shop.lead.write('sys/teams/shop/people/add', { name: 'staff', group: true });
+    await writeLeasingRole(shop.admin, 'shop-dev');
+    const sam = await logInWithJwt(shop.admin, 'staff', { sub: 'sam', groups: ['staff'] });
+    const serial = await sam.write('pki/issue/shop-dev', { common_name: 'a' }, 'data.serial_number');
+    const body = { name: 'sam', invitation: true };
+    expect(await shop.lead.write(path, body)).toMatchObject({ id: '', ended_invitations: ['sam'], revoked_leases: 0 });
+    expect(await listNamed('sam')).toEqual([]);
+    expect(await readRefusal(shop.lead, path, body)).toContain('no invitation named');
+    expect(await isRevoked(serial, shop.admin)).toBe(false);
+  });
+
+  test('removes the one of two members whose ID is given, and nobody for another ID', async () => {
+    await logInWithJwt(shop.admin, 'staff', { sub: 'mia', groups: [] });
+    await shop.lead.write('sys/teams/shop/people/add', { name: 'mia', auth_mount: 'jwt' });
+    const [first, second] = await listNamed('mia');
+    const id = first?.id ?? '';
+    await invite(shop.lead, 'kai');
+    expect(await readRefusal(shop.lead, path, { name: 'mia' })).toContain('several people');
+    expect(await readRefusal(shop.lead, path, { name: 'kai', id })).toContain('has that ID');
+    expect(await readRefusal(shop.lead, path, { name: 'kai', id, invitation: true })).toContain('only to a person');
+    expect(await listNamed('kai')).toHaveLength(1);
+    await shop.lead.write(path, { name: 'mia', id });
+    expect(await listNamed('mia')).toEqual([second]);
   });
 });
 

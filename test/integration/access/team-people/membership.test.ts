@@ -51,12 +51,23 @@ describe('adding', () => {
 
   test('adds an existing user without an invitation, and leaves her password and policies', async () => {
     await admin.write('auth/userpass/users/old', { password, token_policies: ['own'] });
-    expect(await lead.write(add, { name: 'Old' })).toEqual({ name: 'Old', state: 'added' });
-    expect(await lead.write(add, { name: 'old' })).toEqual({ name: 'old', state: 'unchanged' });
+    const membership = { role: 'member', environments: [] };
+    expect(await lead.write(add, { name: 'Old' })).toEqual({ name: 'Old', state: 'added', ...membership });
+    expect(await lead.write(add, { name: 'old' })).toEqual({ name: 'old', state: 'unchanged', ...membership });
     expect(await lead.with({ token: '' }).write('auth/userpass/login/old', { password }, 'auth')).toMatchObject({
       token_policies: ['default', 'own'],
       identity_policies: expect.arrayContaining(['team/shop-members']),
     });
+  });
+
+  test("a member's invitation that replaces a lead's makes no lead, and each response has the resulting role", async () => {
+    await invite(lead, 'twice', { lead: true });
+    expect(await (await hire(lead, 'twice')).status('GET', production)).toBe(403);
+    expect(await lead.write(add, { name: 'Ann' })).toMatchObject({ role: 'lead' });
+    const environments = ['production'];
+    const guest = await lead.write(add, { name: 'thrice', environment: 'production' });
+    expect(guest).toMatchObject({ state: 'invited', role: 'guest', environments });
+    expect(await lead.write(add, { name: 'thrice' })).toMatchObject({ role: 'member', environments });
   });
 
   test.each([

@@ -115,3 +115,15 @@ test('withdraws an invitation', async () => {
   expect((await ann('team remove shop deploy')).out).toBe('Withdrew the invitation of deploy.\n');
   expect((await createShell()(`login ${out.trim()} password=chosen-one`)).err).toContain('withdrawn');
 });
+
+test('states the role that results from an addition', async () => {
+  await ann('team add shop eve --env production');
+  expect((await ann('team add shop eve')).err).toContain('eve will be a member of shop, admitted to production.');
+  expect((await ann('team add shop Lee')).out).toBe('Lee remains a lead of shop.\n');
+  expect(JSON.parse((await ann('team add shop lee --format=json')).out)).toMatchObject({ role: 'lead' });
+});
+
+test('removes no person with --invitation', async () => {
+  expect((await ann('team remove shop lee --invitation')).err).toContain('no invitation named "lee"');
+  expect((await ann('team remove shop eve --invitation')).out).toBe('Withdrew the invitation of eve.\n');
+});

@@ -1,5 +1,5 @@
 import { shell } from '@lockstep/contract/command-line';
-import type { AddedPerson, RemovedPerson } from '@lockstep/reports/team-people';
+import { type AddedPerson, formatMembership, type RemovedPerson } from '@lockstep/reports/team-people';
 import { getTeamPath } from '@lockstep/service/team-names';
 import { type Command, Option } from 'commander';
 import { command, type CommandSession, type SessionFactory } from '../../program/command.ts';
@@ -18,6 +18,7 @@ interface PersonOptions {
   readonly env?: string;
   readonly group?: boolean;
   readonly authMount?: string;
+  readonly invitation?: boolean;
   readonly invitedBy?: string;
   readonly ttl?: string;
   readonly userAddress?: readonly string[];
@@ -47,7 +48,15 @@ export function buildRemoveCommand(connect: SessionFactory): Command {
     'lockstep team remove shop ann --lead',
   ])
     .addOption(new Option('--lead', 'only make a lead an ordinary member').conflicts('env'))
-    .option('--env <name>', 'only end her admission to this environment');
+    .option('--env <name>', 'only end her admission to this environment')
+    .addOption(
+      new Option('--invitation', 'only withdraw the invitation, even if a person has that name').conflicts([
+        'lead',
+        'env',
+        'group',
+        'authMount',
+      ]),
+    );
   return withPersonArguments(remove).action((team: string, name: string, options: PersonOptions, cmd: Command) =>
     removePerson(connect(cmd), parseTeamName(team), name, options),
   );
@@ -72,12 +81,13 @@ async function addPerson(session: CommandSession, team: string, name: string, op
   const fields = { ...toFields(name, options), invited_by: options.invitedBy, ttl: options.ttl };
   const path = `${getTeamPath(team)}/people/add`;
   const issued = await requestInvitation<AddedPerson & Invitation>(session, path, fields, options.userAddress);
-  const { state } = issued.response;
-  const role =
-    options.env === undefined ? `a ${options.lead === true ? 'lead' : 'member'} of` : `admitted to ${options.env} of`;
-  if (state === 'invited') return printInvitation(session, issued, `With it, ${name} will be ${role} ${team}.`);
-  if (format === 'json') return terminal.print(formatJson({ name, state }));
-  terminal.print(`${formatPrintable(name)} is ${state === 'added' ? 'now' : 'already'} ${role} ${team}.\n`);
+  const { state, role, environments } = issued.response;
+  const membership = formatMembership(issued.response, team);
+  if (state === 'invited') return printInvitation(session, issued, `With it, ${name} will be ${membership}.`);
+  if (format === 'json') return terminal.print(formatJson({ name, state, role, environments }));
+  const change = state === 'added' ? 'is now' : 'is already';
+  const verb = role === 'lead' && options.lead !== true ? 'remains' : change;
+  terminal.print(`${formatPrintable(name)} ${verb} ${membership}.\n`);
 }
 
 async function removePerson(
@@ -88,7 +98,8 @@ async function removePerson(
 ): Promise<void> {
   const { format, terminal } = session;
   const api = session.api.forLookup();
-  const response = await api.call('write', `${getTeamPath(team)}/people/remove`, toFields(name, options));
+  const fields = { ...toFields(name, options), invitation: options.invitation };
+  const response = await api.call('write', `${getTeamPath(team)}/people/remove`, fields);
   const removed = decodeReport<RemovedPerson>(response);
   const { id, environments } = removed;
   if (format !== 'json') terminal.print(describeRemoval(team, removed, options));

@@ -26,7 +26,7 @@ import { formatPersonName } from '../users/login-names.ts';
 import { listEntitiesNamed, requireAtMostOne, requireExternalGroup } from './find-person.ts';
 import { invitationsPerTeamMax, peoplePerGroupMax } from './limits.ts';
 import { listTeamInvitations } from './list-people.ts';
-import { type PersonSelector, selectGroup, type TeamGroups } from './team-groups.ts';
+import { describeMembership, type PersonSelector, selectGroup, type TeamGroups } from './team-groups.ts';
 
 export interface AddRequest extends PersonSelector {
   /** The other team whose lead has invited the person, or empty. */
@@ -52,7 +52,7 @@ export async function addPerson(
     throw createRefusal(`"${group.name}" has ${peoplePerGroupMax} members, which is the maximum; remove one first`);
   if (request.group) {
     const { id } = requireExternalGroup(call, name);
-    const decision = join(runtime, call, { name, id }, group);
+    const decision = join(runtime, call, team, { name, id, group });
     const person = decision.facts === undefined ? undefined : await findPersonWithoutRoom(runtime, scope, id);
     if (person === undefined) return decision;
     throw createRefusal(
@@ -70,7 +70,7 @@ export async function addPerson(
     if (isPrepared)
       throw createRefusal(`the name "${name}" is prepared for someone; only lockstep user invite can invite it`);
     requireAddable(runtime, call, team, { entity, request });
-    return join(runtime, call, { name, id: entity.id }, group);
+    return join(runtime, call, team, { name, id: entity.id, group });
   }
   if (mount !== '')
     throw new LockstepError('not-found', `nobody has logged in as "${name}" at that mount; ask her to log in once`);
@@ -80,7 +80,7 @@ export async function addPerson(
   const alias = { name: name.toLowerCase(), mount_accessor: login.accessor };
   const { canonical_id: entityId } = await requests.write('identity/entity-alias', alias);
   assert(typeof entityId === 'string', 'an entity was created');
-  return { ...join(runtime, call, { name, id: entityId }, group), parentFacts: await requests.finish() };
+  return { ...join(runtime, call, team, { name, id: entityId, group }), parentFacts: await requests.finish() };
 }
 
 /** Returns undefined if the name cannot be that of a user. */
@@ -122,12 +122,13 @@ function requireAddable(
 function join(
   runtime: Runtime,
   call: Call,
-  { name, id: memberId }: { readonly name: string; readonly id: string },
-  group: Group,
+  team: TeamGroups,
+  { name, id: memberId, group }: { readonly name: string; readonly id: string; readonly group: Group },
 ): Decision<IdentityFact> {
   const direct = listDirectGroups(call.state, memberId);
+  const membership = describeMembership(team, [group.name, ...direct.map((one) => one.name)]);
   if (direct.some(({ id }) => id === group.id))
-    return { reply: { data: { name, state: 'unchanged' } satisfies AddedPerson } };
+    return { reply: { data: { name, state: 'unchanged', ...membership } satisfies AddedPerson } };
   const gained = resolveDescendantGroups(call.state, [group.id]).groups;
   if (gained.some(({ id }) => id === memberId))
     throw createRefusal(`"${group.name}" is a member of "${name}", so it cannot also contain that group`);
@@ -135,7 +136,7 @@ function join(
     throw createRefusal(`"${name}" is in too many teams or groups to join another; she must first leave one`);
   return {
     facts: buildMembershipChange(group, { added: [memberId] }, call.now),
-    reply: { data: { name, state: 'added' } satisfies AddedPerson },
+    reply: { data: { name, state: 'added', ...membership } satisfies AddedPerson },
   };
 }
 
@@ -155,11 +156,12 @@ async function invite(
     throw createRefusal(
       `the team has ${invitationsPerTeamMax} pending invitations, which is the maximum; withdraw one with lockstep team remove`,
     );
-  // The new invitation replaces the pending one, and adding a person takes no role from her.
-  const groups = team.all.filter((one) => one.id === joined.id || pending?.groups.includes(one.name));
-  const terms = { name, groups: groups.map((one) => one.name), ttl, team: team.name, leadsGroupId: team.leads.id };
-  return await inviteToTeam(runtime, call, terms, { name, state: 'invited', members } satisfies AddedPerson &
-    Pick<HostInvitation, 'members'>);
+  // The new invitation replaces the pending one and keeps its roles, but a member's invitation never makes a lead.
+  const kept = pending?.groups.filter((one) => joined.id !== team.members.id || one !== team.leads.name) ?? [];
+  const groups = team.all.map((one) => one.name).filter((one) => one === joined.name || kept.includes(one));
+  const terms = { name, groups, ttl, team: team.name, leadsGroupId: team.leads.id };
+  const added: AddedPerson = { name, state: 'invited', ...describeMembership(team, groups) };
+  return await inviteToTeam(runtime, call, terms, { ...added, members });
 }
 
 const createRefusal = (message: string): LockstepError => new LockstepError('failed-precondition', message);

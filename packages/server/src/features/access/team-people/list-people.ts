@@ -4,14 +4,14 @@ import { readUserInvitation, userInvitationPrefix } from '@lockstep/auth/identit
 import type { Call } from '@lockstep/contract/engine';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
-import type { TeamPeople, TeamPerson } from '@lockstep/reports/team-people';
+import type { TeamMembership, TeamPeople, TeamPerson } from '@lockstep/reports/team-people';
 import { getScanState } from '../../../background/credential-scans.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { listDirectMemberIds } from '../../../request/teams/group-members.ts';
 import { findAuthor } from '../users/invitations.ts';
 import { formatPersonName } from '../users/login-names.ts';
-import type { TeamGroups } from './team-groups.ts';
+import { describeMembership, type TeamGroups } from './team-groups.ts';
 
 /** Lists the direct members of a team's groups and its valid invitations, by name. */
 export async function listPeople(runtime: Runtime, call: Call, team: TeamGroups): Promise<TeamPeople> {
@@ -20,13 +20,7 @@ export async function listPeople(runtime: Runtime, call: Call, team: TeamGroups)
   for (const group of team.all)
     for (const id of await listDirectMemberIds(call.state, group))
       groupNamesById.set(id, [...(groupNamesById.get(id) ?? []), group.name]);
-  const describeRole = (names: readonly string[]): Pick<TeamPerson, 'role' | 'environments'> => {
-    const otherRole = names.includes(team.members.name) ? 'member' : 'guest';
-    return {
-      role: names.includes(team.leads.name) ? 'lead' : otherRole,
-      environments: team.environments.filter(({ group }) => names.includes(group.name)).map(({ name }) => name),
-    };
-  };
+  const describeRole = (names: readonly string[]): TeamMembership => describeMembership(team, names);
   const members = await mapYielding([...groupNamesById], ([id, names]): readonly TeamPerson[] => {
     const entity = readEntity(call.state, id);
     if (entity !== undefined)

@@ -14,7 +14,7 @@ import { readUserInvitation } from '@lockstep/auth/identity/user-invitations';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import { shell } from '@lockstep/contract/command-line';
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { getStringArrayField } from '@lockstep/contract/json';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import type { RemovedPerson } from '@lockstep/reports/team-people';
@@ -48,12 +48,19 @@ const nothingRemoved = {
   is_login_deleted: false,
 } as const;
 
+export interface RemoveRequest extends PersonSelector {
+  /** Selects one of the entities that have the name. Empty for any. */
+  readonly id: string;
+  /** True if `name` is that of an invitation. */
+  readonly invitation: boolean;
+}
+
 /** One removal from a team, or from one role in it. */
 interface Removal {
   readonly runtime: Runtime;
   readonly call: Call;
   readonly team: TeamGroups;
-  readonly request: PersonSelector;
+  readonly request: RemoveRequest;
   /** The group of that role. Undefined for a departure. */
   readonly only: Group | undefined;
 }
@@ -63,14 +70,17 @@ export async function removePerson(
   runtime: Runtime,
   call: Call,
   team: TeamGroups,
-  request: PersonSelector,
+  request: RemoveRequest,
 ): Promise<Decision<IdentityFact>> {
+  if (request.id !== '' && (request.group || request.invitation)) throw fieldError('id', 'applies only to a person');
+  if (request.invitation && (request.group || request.auth_mount !== ''))
+    throw fieldError('invitation', 'cannot be combined with group or auth_mount');
   const removal = { runtime, call, team, request, only: selectGroup(team, request) };
   if (request.group) {
     const { facts, summary } = await leaveGroups(removal, requireExternalGroup(call, request.name).id);
     return { facts, reply: { data: summary } };
   }
-  const entity = findPerson(removal);
+  const entity = request.invitation ? undefined : findPerson(removal);
   return entity === undefined ? withdrawInvitation(removal) : await removeEntity(removal, entity);
 }
 
@@ -78,6 +88,14 @@ export async function removePerson(
 function findPerson({ runtime, call, team, request }: Removal): Entity | undefined {
   const { name, auth_mount: only } = request;
   const named = listEntitiesNamed(runtime, getCallScope(call), name, only === '' ? { includes: () => true } : { only });
+  if (request.id !== '') {
+    const entity = named.find(({ id }) => id === request.id);
+    if (entity !== undefined) return entity;
+    throw new LockstepError(
+      'not-found',
+      `nobody named "${name}" has that ID; see ${shell`lockstep team show ${team.name}`}`,
+    );
+  }
   const members = named.filter(({ id }) => listTeamGroupsOf(call, team, id).length > 0);
   const isInvited = readUserInvitation(call.state, name.toLowerCase())?.teamOrigin?.leadsGroupId === team.leads.id;
   return requireAtMostOne(name, members.length > 0 || isInvited ? members : named);
@@ -94,7 +112,7 @@ function withdrawInvitation({ call, team, request, only }: Removal): Decision<Id
   if (readUserInvitation(call.state, name)?.teamOrigin?.leadsGroupId !== team.leads.id)
     throw new LockstepError(
       'not-found',
-      `the team has nobody named "${request.name}"; see ${shell`lockstep team show ${team.name}`}`,
+      `the team has ${request.invitation ? 'no invitation' : 'nobody'} named "${request.name}"; see ${shell`lockstep team show ${team.name}`}`,
     );
   if (only !== undefined)
     throw new LockstepError(

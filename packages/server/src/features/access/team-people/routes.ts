@@ -53,6 +53,8 @@ const addFields = refuseNulls({
 const removeFields = refuseNulls({
   team,
   ...personFields,
+  id: textField({ description: "The person's ID in people/list, if several have the name", default: '', max: 64 }),
+  invitation: booleanField({ description: 'Take name as that of an invitation, and remove no person', default: false }),
   lead: booleanField({ description: 'End only the role of a lead, who stays a member', default: false }),
   environment: textField({ description: 'End only the admission to this environment', default: '', max: 256 }),
 });

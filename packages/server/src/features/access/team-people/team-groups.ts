@@ -3,6 +3,7 @@ import type { Group } from '@lockstep/auth/identity/facts.generated';
 import { findGroupByName } from '@lockstep/auth/identity/read-identity';
 import { shell } from '@lockstep/contract/command-line';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import type { TeamMembership } from '@lockstep/reports/team-people';
 import { getServicePath } from '@lockstep/service/names';
 import { getTeamGroupName, getTeamPath, parseOwnedPath } from '@lockstep/service/team-names';
 import type { TeamEnvironment } from '../../../apply/services/facts.generated.ts';
@@ -54,6 +55,15 @@ export function readTeamGroups(
   const members = requireGroup('members');
   const environments = team.environments.map((one) => ({ ...one, group: requireGroup(one.name) }));
   return { name, leads, members, environments, all: [leads, members, ...environments.map(({ group }) => group)] };
+}
+
+/** Returns the role of a direct member of the named groups. */
+export function describeMembership(team: TeamGroups, groupNames: readonly string[]): TeamMembership {
+  const otherRole = groupNames.includes(team.members.name) ? 'member' : 'guest';
+  return {
+    role: groupNames.includes(team.leads.name) ? 'lead' : otherRole,
+    environments: team.environments.filter(({ group }) => groupNames.includes(group.name)).map(({ name }) => name),
+  };
 }
 
 /** Returns the group of the role that a request names, or undefined if it names none. */
