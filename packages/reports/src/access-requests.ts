@@ -48,4 +48,6 @@ export type AccessRequestList = {
   /** The number of visible requests in all pages. */
   readonly total: number;
   readonly groups: readonly RequestableGroup[];
+  /** True unless the caller may see everyone's requests. It does not tell whether others exist. */
+  readonly is_restricted?: boolean;
 };

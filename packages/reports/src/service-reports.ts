@@ -160,6 +160,11 @@ export type ServiceCheckStep = {
   readonly missing_secret?: { readonly mount: string; readonly path: string; readonly fields: readonly string[] };
   /** The names of a KV secret's fields, if the caller may read the secret or its subkeys. */
   readonly field_names?: readonly string[];
+  /**
+   * For a failure that concerns only some fields, other than those of `missing_secret`: the ones among them that the
+   * definition selects by name. It can be empty.
+   */
+  readonly failed_fields?: readonly string[];
 };
 
 /** `GET sys/service-health`, with `offset`, `limit` and `include_child_namespaces`. */
@@ -173,6 +178,8 @@ export type ServiceHealth = {
   readonly pending: boolean;
   /** True if there are so many services that some child namespaces were left out. */
   readonly truncated: boolean;
+  /** True without `sudo`, when only the readable services count. It does not tell whether others exist. */
+  readonly is_restricted?: boolean;
 };
 
 export type ServiceResult = {

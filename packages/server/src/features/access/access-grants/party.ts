@@ -88,6 +88,11 @@ export function maySee(party: Party, request: AccessRequest): boolean {
   return mayEnd(party, request) || party.acl.capabilities(`${requestsPath}/${request.id}`).includes('read');
 }
 
+/** No request has the ID `*`, so only a rule for all requests matches it. */
+export function maySeeAll({ acl }: Party): boolean {
+  return acl.allowsSudo(`${requestsPath}/*/end`) || acl.capabilities(`${requestsPath}/*`).includes('read');
+}
+
 /** Returns why a party may not approve or deny a request, whatever the request's state is. */
 export function findReviewObstacle(party: Party, request: AccessRequest): string | undefined {
   const { call, token, identity } = party;

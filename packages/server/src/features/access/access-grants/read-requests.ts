@@ -8,7 +8,7 @@ import { scanKeys } from '@lockstep/contract/scan-keys';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { findEndReason } from '../../../request/access-grants/access-grants.ts';
 import { toEnded } from './changes.ts';
-import { findReviewObstacle, listSatisfiedEntries, mayEnd, maySee, type Party } from './party.ts';
+import { findReviewObstacle, listSatisfiedEntries, mayEnd, maySee, maySeeAll, type Party } from './party.ts';
 import { scanAccessRules } from '../../../request/access-grants/access-rules.ts';
 
 /** Returns a stored request as ended if it no longer applies, even if the leader has not recorded that. */
@@ -71,7 +71,8 @@ export async function listRequests(
   const page = visible.sort((a, b) => a.rank - b.rank || b.createdMs - a.createdMs).slice(offset, offset + limit);
   const stored = page.flatMap(({ id }) => readAccessRequest(state, id) ?? []);
   const requests = await mapYielding(stored, (one) => formatRequest(party, toCurrent(party, one)));
-  const list = { requests, total: visible.length, groups: await listRequestableGroups(party) };
+  const groups = await listRequestableGroups(party);
+  const list = { requests, total: visible.length, groups, ...(!maySeeAll(party) && { is_restricted: true }) };
   return requests.length === 0 ? list : { ...list, keys: requests.map(({ id }) => id) };
 }
 

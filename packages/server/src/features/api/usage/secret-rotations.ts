@@ -89,6 +89,8 @@ async function buildReport(runtime: Authorizer, call: Call, untilMs: number): Pr
       overdue: dueMs <= call.now,
     })),
     truncated: found.length > secrets.length || all.length >= dueSecretsExaminedMax,
+    // It depends only on the caller, so it does not tell whether a hidden secret is due.
+    ...(call.caller?.hasSudo !== true && { is_restricted: true }),
   };
 }
 

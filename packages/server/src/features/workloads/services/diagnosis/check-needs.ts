@@ -198,7 +198,10 @@ function checkCredentialFields(
   const requirement = requirements.find(({ path }) => path === need.path);
   const unknown = requirement?.fields.filter((field) => known?.includes(field) === false) ?? [];
   if (unknown.length === 0) return undefined;
-  return fail(`the credential has no field ${quoteAll(unknown)}`, 'select username or password in the definition');
+  return {
+    ...fail(`the credential has no field ${quoteAll(unknown)}`, 'select username or password in the definition'),
+    failed_fields: unknown,
+  };
 }
 
 async function checkCertificates({ service }: ServiceContext, call: Call, need: CertificateNeed): Promise<Finding> {
@@ -234,7 +237,10 @@ function checkPublicCertificate(call: Call, need: ReadNeed): Finding {
   const path = `${need.mount}certificates/${name}`;
   const unknown = need.fields.filter((field) => !keyFieldNames.includes(field));
   if (unknown.length > 0)
-    return fail(`a public certificate has no field ${quoteAll(unknown)}`, `use one of ${quoteAll(keyFieldNames)}`);
+    return {
+      ...fail(`a public certificate has no field ${quoteAll(unknown)}`, `use one of ${quoteAll(keyFieldNames)}`),
+      failed_fields: unknown,
+    };
   if (findCertificate(call.state, name) === undefined)
     return fail('the certificate is not declared', shell`lockstep write ${path} names=NAME`);
   const latest = readVersionList(call.state, name).versions.at(-1);

@@ -43,7 +43,7 @@ export async function checkVariables(context: ServiceContext): Promise<readonly 
       `the required variable ${name} is missing or empty`,
       `set its field in ${subject}, or correct the definition`,
     );
-    steps.push({ kind: 'secret', subject, ...finding });
+    steps.push({ kind: 'secret', subject, ...finding, failed_fields: last?.kind === 'field' ? [last.field] : [] });
   }
   return steps;
 }
@@ -59,7 +59,9 @@ async function checkReservedFields(context: ServiceContext): Promise<ServiceChec
       `the secret would set ${describeReserved([...new Set(reserved.map(({ variable }) => variable))])}`,
       `remove the field with ${shell`lockstep kv edit ${path}`}${consent ? `, or add it to the service's env, as in ${consent}` : ''}`,
     );
-    return [{ kind: 'secret', subject: path, ...finding }];
+    const reservedFields = new Set(reserved.map(({ field }) => field));
+    const selected = requirement.fields.filter((field) => reservedFields.has(field));
+    return [{ kind: 'secret', subject: path, ...finding, failed_fields: selected }];
   });
   return steps.flat();
 }

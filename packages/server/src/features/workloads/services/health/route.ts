@@ -54,7 +54,12 @@ export function createServiceHealthRoute(runtime: Runtime): Route<never> {
   const queues = new TenantQueryQueues();
   const results = createLruCache<Result>(examinedServicesMax);
   const report = async (call: Call, input: FieldValues<typeof fields>, endMs: number): Promise<ServiceHealth> => {
-    const { targets, isTruncated } = await listTargets(runtime, call, input.include_child_namespaces, results);
+    const { targets, isTruncated, isRestricted } = await listTargets(
+      runtime,
+      call,
+      input.include_child_namespaces,
+      results,
+    );
     const check = startScan(runtime, call.signal, requestDutyCycle);
     // A later page keeps the known results, and so the order of the first.
     const due = targets.filter(({ last }) => last === undefined || input.offset === 0);
@@ -76,6 +81,7 @@ export function createServiceHealthRoute(runtime: Runtime): Route<never> {
       services: page.map((target) => formatResult(call, target)),
       pending: unchecked.some(({ last }) => last === undefined),
       truncated: isTruncated,
+      ...(isRestricted && { is_restricted: true }),
     };
   };
   return createRouteFactory<never>().harmless({
@@ -98,7 +104,7 @@ async function listTargets(
   call: Call,
   includesChildren: boolean,
   results: LruCache<Result>,
-): Promise<{ readonly targets: readonly Target[]; readonly isTruncated: boolean }> {
+): Promise<{ readonly targets: readonly Target[]; readonly isTruncated: boolean; readonly isRestricted: boolean }> {
   const visibility = new Visibility(runtime, call, routePath);
   const targets: Target[] = [];
   let examined = 0;
@@ -129,7 +135,11 @@ async function listTargets(
     if (scope.id !== call.namespace.id && isWithin(scope, call.namespace.id)) await add(scope);
     if (examined > examinedServicesMax) break;
   }
-  return { targets, isTruncated: examined > examinedServicesMax };
+  return {
+    targets,
+    isTruncated: examined > examinedServicesMax,
+    isRestricted: !visibility.showsAll(getCallScope(call)),
+  };
 }
 
 function formatResult(call: Call, { scope, name, last, showsMessage }: Target): ServiceResult {
