@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { openClusterFileHarness } from '../../config/cluster-file/cluster-file.fixture.ts';
 import { changeMembers } from '@lockstep/test/integration/access/teams/teams.fixture';
 import { logInNewUser } from '@lockstep/test/support/tenants.fixture';
@@ -17,7 +18,7 @@ async function logIn(name: string, policies: readonly string[] = []) {
     const { code, out, err } = await lockstep(line, file, session.token);
     return `${code} ${out}${err}`;
   };
-  return { run, entityId };
+  return { run, entityId, token: session.token };
 }
 
 const firstLead = await logIn('ada', ['admin']);
@@ -71,6 +72,26 @@ test("runs a member's commands in an open environment, and names the way into a 
   for (const line of listCommands('secret/shop/production'))
     expect(await member.run(line), line).toMatch(/^[12] .*lockstep access request/s);
   expect(await member.run('host invite --group shop-production web-2')).toContain('the leads manage');
+});
+
+test('tells a member that she sees only some hosts', async () => {
+  const note = 'This list has only the hosts that you may manage.';
+  await lead.run('host invite --group shop-production hidden-1');
+  const { out, err } = await lockstep('host list --format=json', undefined, member.token);
+  expect([JSON.parse(out), err]).toMatchObject([[{ name: 'web-1' }], `${note}\n`]);
+  expect(await member.run('host list')).toContain(note);
+  expect(await member.run('host list --group shop-production')).toContain('No hosts that you may manage');
+  expect(await firstLead.run('host list')).not.toContain(note);
+  for (const name of ['hidden-1', 'unknown'])
+    expect(await member.run(`host remove ${name}`)).toContain(`no host "${name}" that you may manage`);
+
+  const page = readFileSync(new URL('../../../../../docs/cluster/troubleshooting.md', import.meta.url), 'utf8');
+  const policy = /```hcl\n(.*?)```/s.exec(page)?.[1]?.replace('sys/hosts', 'other');
+  await root.write('sys/policies/acl/doctor', { policy });
+  const operator = await logIn('otto', ['doctor']);
+  await changeMembers(node, root, 'shop-members', { added: [operator.entityId] });
+  expect(await operator.run('doctor')).toContain('only the hosts that you may manage were checked');
+  expect(await lead.run('host remove hidden-1')).toMatch(/^0/);
 });
 
 test("revokes a lease of an open environment's role", async () => {

@@ -13,17 +13,26 @@ const nearlyFullShare = 0.8;
 
 /** Reports the hosts that need an operator, and the groups that will soon refuse enrollments. */
 export async function checkHosts(api: ApiClient): Promise<readonly HealthFinding[]> {
-  const hosts = await listHosts(api).catch((error: unknown) => {
+  const listed = await listHosts(api).catch((error: unknown) => {
     if (!(error instanceof CliError) || error.status !== 403) throw error;
   });
-  if (hosts === undefined)
-    return [createWarningFinding('the hosts were not checked', 'allow the token to read sys/hosts')];
+  const permission = 'allow the token to read sys/hosts';
+  if (listed === undefined) return [createWarningFinding('the hosts were not checked', permission)];
+  const { hosts, isRestricted } = listed;
   const warn = (isAffected: (host: EnrolledHost) => boolean, problem: string, nextStep: string) => {
     const found = hosts.filter(isAffected);
     const message = `${formatCount(found.length, 'host')} ${problem}, such as ${found[0]?.name}`;
     return found.length === 0 ? [] : [createWarningFinding(formatPrintable(message), nextStep)];
   };
   const findings = [
+    ...(isRestricted
+      ? [
+          createWarningFinding(
+            'only the hosts that you may manage were checked',
+            `${permission} by a policy that is not a team's`,
+          ),
+        ]
+      : []),
     ...warn(({ state }) => state === 'silent', 'stopped reporting', 'lockstep host list'),
     ...warn(
       ({ state }) => state === 'unreported',

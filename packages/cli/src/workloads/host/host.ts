@@ -74,10 +74,13 @@ async function inviteHost(session: CommandSession, name: string, options: HostOp
 }
 
 async function printHosts({ api, format, terminal }: CommandSession, { group = '' }: HostOptions): Promise<void> {
-  const hosts = await listHosts(api.forLookup(), { group });
+  const { hosts, isRestricted } = await listHosts(api.forLookup(), { group });
+  if (isRestricted) terminal.printError('This list has only the hosts that you may manage.\n');
   if (format === 'json') return terminal.print(formatJson(hosts));
   if (hosts.length === 0)
-    return terminal.printError('No hosts. To add one, run: lockstep host invite --group GROUP NAME\n');
+    return terminal.printError(
+      `No hosts${isRestricted ? ' that you may manage' : ''}. To add one, run: lockstep host invite --group GROUP NAME\n`,
+    );
   const rows = hosts.map((host) => [
     host.name,
     host.group,
@@ -100,9 +103,7 @@ async function printHosts({ api, format, terminal }: CommandSession, { group = '
 
 async function removeHost(session: CommandSession, name: string, options: HostOptions): Promise<void> {
   const { api, format, terminal } = session;
-  const group = options.group ?? (await listHosts(api.forLookup(), { name })).find((host) => host.name === name)?.group;
-  if (group === undefined)
-    throw new CliError(remoteErrorExitCode, `there is no host "${name}"`, 'See lockstep host list.');
+  const group = options.group ?? (await requireHostGroup(session, name));
   const path = getGroupPath({ group }, 'remove');
   const fields = { name };
   if (!(await approveWrite(session, { operation: 'write', path, fields }, options))) return;
@@ -113,6 +114,18 @@ async function removeHost(session: CommandSession, name: string, options: HostOp
     format === 'json'
       ? formatJson(data)
       : `Success! Removed ${name}. Its tokens are refused, and its leases and certificates are being revoked.\n${bar}`,
+  );
+}
+
+async function requireHostGroup({ api }: CommandSession, name: string): Promise<string> {
+  const { hosts, isRestricted } = await listHosts(api.forLookup(), { name });
+  const group = hosts.find((host) => host.name === name)?.group;
+  if (group !== undefined) return group;
+  if (!isRestricted) throw new CliError(remoteErrorExitCode, `there is no host "${name}"`, 'See lockstep host list.');
+  throw new CliError(
+    remoteErrorExitCode,
+    `there is no host "${name}" that you may manage`,
+    "See lockstep host list. For another host, ask its team's lead or an administrator.",
   );
 }
 

@@ -37,19 +37,21 @@ export async function listServices(api: ApiClient): Promise<readonly ListedServi
   }
 }
 
-/** Lists all hosts of the namespace that match `filter`. */
+/** Lists the hosts of the namespace that match `filter`. `isRestricted` is true if the token may not see every host. */
 export async function listHosts(
   api: ApiClient,
   filter: { readonly group?: string; readonly name?: string } = {},
-): Promise<readonly EnrolledHost[]> {
+): Promise<{ readonly hosts: readonly EnrolledHost[]; readonly isRestricted: boolean }> {
   const hosts: EnrolledHost[] = [];
+  let isRestricted = false;
   let after = '';
   do {
     const page = decodeReport<HostList>(await api.call('read', 'sys/hosts', { ...filter, after }));
     hosts.push(...page.hosts);
+    isRestricted ||= page.is_restricted === true;
     after = page.next > after ? page.next : '';
   } while (after !== '');
-  return hosts;
+  return { hosts, isRestricted };
 }
 
 export async function readService(api: ApiClient, name: string): Promise<Service> {
