@@ -6,6 +6,7 @@ import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { logInNewUser } from '../support/tenants.fixture.ts';
 import type { TestClient } from '../support/test-client.ts';
+import { shortWaitTimeoutMs } from '../support/wait.ts';
 import { type ConsolePage, findChromium, logInWithPassword, openBrowser, openSeparateConsolePage } from './browser.ts';
 
 const executable = findChromium();
@@ -134,4 +135,37 @@ test('the reason of a request is kept when a rule adds a group', async () => {
   await press(page, 'Return to unfinished input');
   expect(await page.getByLabel('Reason').inputValue()).toBe('Unsent');
   expect(await page.getByLabel('Group').inputValue()).toBe('shop-production');
+});
+
+test('a restored "End" says that another request continues the access', async () => {
+  await ann.session.write('sys/access-requests', { group: 'shop-production', reason: 'Again', emergency: true });
+  const { page } = ben;
+  await page.getByRole('row', { name: /Again/ }).getByRole('button', { name: "End ann's" }).click();
+  await page.getByLabel('Your reason').fill('Unsent');
+  await page.goBack();
+  await press(page, 'Return to unfinished input');
+  expect(await page.getByRole('dialog').innerText()).toMatch(/ann keeps the access until/);
+});
+
+test("an approver's open home page notices her first request", async () => {
+  const { entityId } = await logInNewUser(root, 'cem');
+  await root.write('identity/group/name/reviewers', { member_entity_ids: [entityId] });
+  await root.write('identity/group/name/mail', {});
+  await root.write('sys/access-rules/mail', {
+    emergency: ['shop'],
+    requesters: ['shop'],
+    approvers: ['reviewers'],
+    auth_mount: 'userpass',
+  });
+  const { page } = await openSeparateConsolePage(browser, node.http);
+  await page.clock.install();
+  await logInWithPassword(page, 'cem', 'correct horse');
+  await page.getByText('Checked at').waitFor();
+  await ann.session.write('sys/access-requests', { group: 'mail', reason: 'Down', emergency: true });
+  const isShown = async (): Promise<boolean> => {
+    await page.clock.fastForward(5_000);
+    return await page.getByText('ann took emergency access to mail').isVisible();
+  };
+  await expect.poll(isShown, { interval: 500, timeout: shortWaitTimeoutMs }).toBe(true);
+  await page.getByRole('link', { name: 'Temporary access' }).waitFor();
 });

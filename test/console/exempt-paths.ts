@@ -8,7 +8,8 @@ const exemptPaths = {
     /^auth\/.+\/(login|auth_url|renew-self|revoke-self)(\/|$)|^sys\/(console\/session|mfa\/validate|users\/.+\/accept)$|\/(authorize|totp\/generate)$/,
   issuance: /\/(issue|try)\/|^sys\/(access-requests|wrapping\/wrap)$/,
   'unique-id': /^sys\/(leases\/(renew$|revoke($|\/))|access-requests\/|wrapping\/)|^[^/]+\/revoke$/,
-  operation: /^sys\/(containment\/(contain|status)$|locked-users\/|unseal$)|\/rotate-role\//,
+  operation:
+    /^sys\/(containment\/(contain|status)$|locked-users\/|unseal$)|\/people\/revoke-certificates$|\/rotate-role\//,
   // The plugin of plugins.test.ts.
   uncheckable: /^auth\/staff\/users\//,
   // The write-only user of secret-jobs.test.ts.

@@ -9,6 +9,7 @@ import { createShopTenant, rule } from '../integration/workloads/services/team.f
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../support/cluster/test-node.ts';
 import { grantPolicy } from '../support/tenants.fixture.ts';
+import { shortWaitTimeoutMs } from '../support/wait.ts';
 import { runWithClusterFile } from './apply-cluster-file.ts';
 import { findChromium, logIn, logInWithPassword, openBrowser, openSeparateConsolePage } from './browser.ts';
 import { owner, seedServices, startHost } from './seed-services.ts';
@@ -404,12 +405,65 @@ browserTest('shows the hosts that have enrolled themselves, their rule and the b
   await write('sys/enrollment-rules/scaled', { auth_mount: 'cloud', role: 'web', remove_after: '30m' });
   for (const name of ['i-1', 'i-2']) await enroll(node.client, 'scaled', { jwt: platform.sign(name) });
   await write('sys/hosts/groups/scaled/remove', { name: 'i-2' });
+  await page.clock.install();
   await logIn(page, node.rootToken);
   await open(page, '#/hosts');
   await waitForRow(page, /^i-1 scaled enrolled itself/);
   await page.getByText('Machines that enroll themselves').click();
   await waitForRow(page, /^scaled cloud web 2000 after 30 minutes$/);
   await waitForRow(page, /^i-2 lockstep host allow i-2$/);
+  await write('sys/hosts/groups/scaled/remove', { name: 'i-1' });
+  await write('sys/enrollment-rules/scaled', { auth_mount: 'cloud', role: 'web', remove_after: '45m' });
+  await page.clock.fastForward(30_000);
+  page.setDefaultTimeout(shortWaitTimeoutMs);
+  await waitForRow(page, /^scaled cloud web 2000 after 45 minutes$/);
+  await waitForRow(page, /^i-1 lockstep host allow i-1$/);
+});
+
+browserTest('marks only the fields that cause a failure', async (page) => {
+  const { admin } = await createShopTenant(node.client, 'fields');
+  await admin.write('sys/policies/acl/shop', { policy: rule('*', 'read') });
+  await admin.write('sys/mounts/database', { type: 'database' });
+  await admin.write('database/config/main', {
+    plugin_name: 'postgresql-database-plugin',
+    connection_url: 'postgresql://{{username}}:{{password}}@127.0.0.1:1/shop?sslmode=verify-full',
+    username: 'admin',
+    password: 'made-up',
+    allowed_roles: ['r'],
+    verify_connection: false,
+  });
+  await admin.write('database/roles/r', { db_name: 'main', creation_statements: ['CREATE ROLE "{{name}}"'] });
+  await admin.write('flat/mail', { host: 'mail', key: '' });
+  await admin.write('flat/tuning', { level: '1', LD_PRELOAD: '/tmp/a.so' });
+  const env = {
+    DB_USER: 'database/creds/r#username',
+    DB_PASS: 'database/creds/r#passwd',
+    MAIL_HOST: 'flat/mail#host',
+    MAIL_KEY: 'flat/mail#key',
+    LEVEL: 'flat/tuning#level',
+  };
+  await admin.write('sys/services/shop-api', {
+    owner: 'shop',
+    runs_on: job,
+    env,
+    env_from: ['flat/tuning'],
+    require: ['MAIL_KEY'],
+  });
+  await page.goto(`${node.http}/ui/?namespace=fields#/services/shop-api`);
+  await logIn(page, node.rootToken);
+  const secrets = getRegion(page, 'Secrets');
+  await waitForRow(secrets, /DB_PASS Failed$/);
+  const rows = (await secrets.getByRole('row').allInnerTexts()).slice(1);
+  expect(
+    rows
+      .map((row) =>
+        row
+          .replace(/.*Variables?/s, '')
+          .trim()
+          .replace(/\s+/, ' '),
+      )
+      .sort(),
+  ).toEqual(['* Failed', 'DB_PASS Failed', 'DB_USER', 'LEVEL OK', 'MAIL_HOST OK', 'MAIL_KEY Failed']);
 });
 
 browserTest("lists a developer's services before 1,000 others, without a request for each", async (page) => {
@@ -423,6 +477,13 @@ browserTest("lists a developer's services before 1,000 others, without a request
     'My services 5',
     'Other services 1,001',
   ]);
+  // Each request checks for two seconds, so a slow machine needs more requests. Each step has its own deadline.
+  const countUnchecked = async (): Promise<number> => {
+    const summary = await page.getByText(/^1,006 services: /).innerText();
+    return Number(/(\d+) not checked/.exec(summary.replaceAll(',', ''))?.[1] ?? 0);
+  };
+  for (let left = await countUnchecked(); left > 0; left = await countUnchecked())
+    await expect.poll(countUnchecked, { interval: 500 }).toBeLessThan(left);
   const others = getRegion(page, 'Other services');
   await others.getByRole('searchbox').fill('app-999');
   await waitForRow(others, /^app-999 .* OK$/);

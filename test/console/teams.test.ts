@@ -1,10 +1,13 @@
 // A member and a lead use their team's page in a real browser. The later tests continue with the pages of the first.
+import { readFileSync } from 'node:fs';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { accept, hire, invite, password } from '../integration/access/team-people/people.fixture.ts';
-import { prepareNamespace, rule } from '../integration/workloads/services/team.fixture.ts';
+import { createShop } from '../integration/access/teams/teams.fixture.ts';
+import { logInWithJwt, prepareNamespace, rule } from '../integration/workloads/services/team.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
+import { waitTimeoutMs } from '../support/wait.ts';
 import {
   closeOnlyCopy,
   type ConsolePage,
@@ -145,6 +148,24 @@ test('a lead who is added as a member is told that she remains a lead', async ()
   }
 });
 
+test('a lead is told the role that results from an addition', async () => {
+  await invite(node.client, 'lou', { lead: true });
+  const { page } = await openPage();
+  await logInWithPassword(page, 'ann', password);
+  await press(page, 'Add a person');
+  await page.getByRole('textbox', { name: 'Name' }).fill('Ann');
+  await press(page, 'Add');
+  await page.getByRole('dialog', { name: 'Ann remains a lead' }).waitFor();
+  await press(page, 'Done');
+  await press(page, 'Add a person');
+  await page.getByRole('textbox', { name: 'Name' }).fill('lou');
+  await page.getByLabel('Replace the invitation of lou').check();
+  await press(page, 'Add');
+  await page.getByText('lou will be a member of shop').waitFor();
+  await closeOnlyCopy(page);
+  await page.getByRole('row', { name: /^lou invited member/ }).waitFor();
+});
+
 test("a card says why a service's check has failed", async () => {
   const { page } = await openPage();
   await logInWithPassword(page, 'ann', password);
@@ -242,6 +263,8 @@ test('a team with 1,000 secrets costs a bounded number of requests, and no value
   for (let from = 1; from < 1_000; from += 111)
     await Promise.all(Array.from({ length: 111 }, (_, at) => write(from + at)));
   const { page } = lead;
+  // The grid appears only after its 150 requests.
+  page.setDefaultTimeout(waitTimeoutMs);
   const paths: string[] = [];
   page.on('request', (request) => paths.push(new URL(request.url()).pathname));
   await page.reload();
@@ -270,4 +293,115 @@ test('a member is told what she may not see', async () => {
   await page.evaluate('location.hash = "#/access"');
   await page.getByRole('link', { name: 'userpass/' }).click();
   await page.getByText('You do not have access to auth/userpass/').waitFor();
+});
+
+/** Creates a team, and opens its page as its lead. */
+async function openNewTeam(team: string, prepare: () => Promise<unknown>): Promise<Page> {
+  await node.client.write(`sys/teams/${team}`, {});
+  await hire(node.client, `${team}-lead`, { lead: true }, team);
+  await prepare();
+  const { page } = await openPage();
+  await logInWithPassword(page, `${team}-lead`, password);
+  return page;
+}
+
+/** Adds an external group to a team, whose member obtains a certificate. Returns a check of its revocation. */
+async function joinThroughGroup(team: string, name: string): Promise<() => Promise<boolean>> {
+  const root = node.client;
+  const group = `${team}-staff`;
+  const role = { role_type: 'jwt', user_claim: 'sub', groups_claim: 'groups', bound_audiences: ['lockstep'] };
+  await root.write('auth/jwt/role/staff', role);
+  const canonical_id = await root.write('identity/group', { name: group, type: 'external' }, 'data.id');
+  const mount_accessor = await root.read('sys/auth/jwt', 'data.accessor');
+  await root.write('identity/group-alias', { name: group, canonical_id, mount_accessor });
+  await root.write(`sys/teams/${team}/people/add`, { name: group, group: true });
+  await root.write(`pki/roles/${team}-dev`, { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+  const person = await logInWithJwt(root, 'staff', { sub: name, groups: [group] });
+  const serial = await person.write(`pki/issue/${team}-dev`, { common_name: 'a' }, 'data.serial_number');
+  return async () => (await root.read(`pki/cert/${serial}`, 'data.revocation_time')) !== 0;
+}
+
+test("the removal of a group does not claim to end its people's certificates, and offers to revoke them", async () => {
+  let isRevoked = async (): Promise<boolean> => false;
+  const page = await openNewTeam('mail', async () => (isRevoked = await joinThroughGroup('mail', 'eli')));
+  await press(page, 'Remove mail-staff');
+  await page.getByText('Their certificates stay valid').waitFor();
+  await press(page, 'Remove');
+  await press(page, 'Revoke the certificates');
+  expect(await isRevoked()).toBe(false);
+  const dialog = page.getByRole('dialog', { name: 'Revoke the certificates of the people of mail-staff?' });
+  await dialog.getByRole('button', { name: 'Revoke the certificates' }).click();
+  await page.getByText('Revoked 1 certificate.').waitFor();
+  expect(await isRevoked()).toBe(true);
+  await page.getByRole('region', { name: 'Replace' }).getByText('pki/cert/').waitFor();
+});
+
+test('"Remove" acts on its own row, although others have the same name', async () => {
+  let isRevoked = async (): Promise<boolean> => true;
+  const page = await openNewTeam('ads', async () => {
+    await invite(node.client, 'noa', {}, 'ads');
+    isRevoked = await joinThroughGroup('ads', 'noa');
+    await hire(node.client, 'max', {}, 'ads');
+    await logInWithJwt(node.client, 'staff', { sub: 'max', groups: [] });
+    await node.client.write('sys/teams/ads/people/add', { name: 'max', auth_mount: 'jwt' });
+  });
+  await press(page, 'Remove noa');
+  await press(page, 'Remove');
+  await page.getByRole('dialog', { name: 'Withdrew the invitation of noa' }).waitFor();
+  expect(await isRevoked()).toBe(false);
+  await press(page, 'Done');
+  await page.getByRole('row', { name: /^noa/ }).waitFor({ state: 'detached' });
+  const id = await node.client.read<string>('identity/entity/name/max', 'data.id');
+  await page
+    .getByRole('row', { name: `max ID ${id}` })
+    .getByRole('button')
+    .click();
+  await press(page, 'Remove');
+  await page.getByText('The login is deleted').waitFor();
+  await press(page, 'Done');
+  await page.getByRole('row', { name: /^max member/ }).waitFor();
+});
+
+test('the lists of a removal can be downloaded, and read again', async () => {
+  const page = await openNewTeam('docs', async () => {
+    const uma = await hire(node.client, 'uma', {}, 'docs');
+    await uma.write('secret/data/docs/dev/search', { data: { KEY: 'made-up' } });
+  });
+  await press(page, 'Remove uma');
+  await press(page, 'Remove');
+  const [download] = await Promise.all([page.waitForEvent('download'), press(page, 'Download the lists')]);
+  expect(readFileSync(await download.path(), 'utf8')).toMatch(/^Replace +secret secret\/docs\/dev\/search$/m);
+  const [, path, id] = /lockstep read (\S+) id=(\S+)/.exec(await page.getByRole('dialog').innerText()) ?? [];
+  expect(await node.client.read(`${path}?id=${id}`)).toMatchObject({ replace: [{ name: 'secret/docs/dev/search' }] });
+});
+
+test("a card has the hosts of the environment's places, and says who may not see them", async () => {
+  const root = node.client;
+  const page = await openNewTeam('pay', async () => {
+    await root.write('sys/teams/pay', {
+      environments: { dev: { open: true }, production: { runs_on: [{ hosts: 'web' }] } },
+    });
+    await root.write('sys/hosts/groups/web/invite', { name: 'web-1' });
+  });
+  const readCard = (one: Page, name: string) =>
+    expect.poll(() => one.getByRole('group', { name }).innerText(), { timeout: 9_000 });
+  await readCard(page, 'production').toMatch(/Hosts\s+You may not see them/);
+  await root.write('sys/policies/acl/auditor', { policy: rule('sys/teams/pay', 'read') + rule('sys/hosts', 'read') });
+  await root.write('auth/userpass/users/aud', { password, token_policies: 'auditor' });
+  const auditor = (await openPage()).page;
+  await logInWithPassword(auditor, 'aud', password);
+  await follow(auditor, 'Teams');
+  await readCard(auditor, 'production').toMatch(/Hosts\s+web-1/);
+  await readCard(auditor, 'dev').toMatch(/Hosts\s+None/);
+});
+
+test("an administrator's open page shows the first request that she can see", async () => {
+  const { member: mia } = await createShop(node, 'first');
+  const { page } = await openPage();
+  await page.goto(`${node.http}/ui/?namespace=first#/teams/shop`);
+  await logIn(page, node.rootToken);
+  await page.getByText('No open request is visible to you').waitFor();
+  await mia.write('sys/access-requests', { group: 'shop-production', reason: 'The first one' });
+  await page.getByText('The first one').waitFor();
+  await page.getByRole('link', { name: 'Temporary access' }).waitFor();
 });

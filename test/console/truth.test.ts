@@ -1,6 +1,9 @@
 // Tests that a page says only what it knows.
 import type { Page, Route } from 'playwright-core';
 import { expect } from 'vitest';
+import { rule } from '../integration/workloads/services/team.fixture.ts';
+import { logInNewUser } from '../support/tenants.fixture.ts';
+import { logInWithPassword, logOut } from './browser.ts';
 import { createCa, findButton, open, setUpTwoUsers } from './two-users.ts';
 
 const browserTest = setUpTwoUsers(async (node) => {
@@ -122,3 +125,36 @@ for (const hash of ['#/', '#/cluster'])
     await expect.poll(isMarked).toBe(true);
     expect(await page.getByText(/^Checked at/).count()).toBe(0);
   });
+
+browserTest(
+  'calls a check incomplete if it can see only a part, whether or not there is more',
+  async ({ page, node }) => {
+    const root = node.client;
+    const readStates = async (titles: readonly string[]): Promise<readonly string[]> => {
+      const rows = page.getByRole('list', { name: 'Status' }).getByRole('listitem');
+      const find = (name: string) => rows.filter({ has: page.getByRole('link', { name, exact: true }) });
+      return await Promise.all(titles.map((title) => find(title).locator('.state').innerText()));
+    };
+    expect(await readStates(['Secret rotation', 'Service health'])).toEqual(['OK', 'OK']);
+    await root.write('sys/policies/acl/reader', {
+      policy: rule('sys/secret-rotations', 'read') + rule('sys/services/*', 'read'),
+    });
+    const { session, entityId } = await logInNewUser(root, 'kim', ['reader']);
+    await root.write('identity/group/name/staff', { member_entity_ids: [entityId] });
+    for (const name of ['leads', 'production']) await root.write(`identity/group/name/${name}`, {});
+    await root.write('sys/access-rules/production', {
+      requesters: ['staff'],
+      approvers: ['leads'],
+      auth_mount: 'userpass',
+    });
+    await logOut(page);
+    await logInWithPassword(page, 'kim', 'correct horse');
+    expect(await readStates(['Secret rotation', 'Service health', 'Access requests'])).toEqual(
+      Array(3).fill('Incomplete'),
+    );
+    for (const path of ['sys/secret-rotations', 'sys/service-health', 'sys/access-requests?list=true']) {
+      expect(await session.read(path), path).toMatchObject({ is_restricted: true });
+      expect(await root.read(path), path).not.toHaveProperty('is_restricted');
+    }
+  },
+);

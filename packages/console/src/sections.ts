@@ -6,7 +6,7 @@ import { parsePermissions, type Permissions, unrestricted } from './api/permissi
 import { hasStatus } from './api/request.ts';
 import type { Session } from './api/session.ts';
 import { AccessPage } from './pages/access.tsx';
-import { AccessRequestsPage, listAccessRequests } from './pages/access-requests.tsx';
+import { AccessRequestsPage, hasGroupsOrRequests, listAccessRequests } from './pages/access-requests.tsx';
 import { AuditPage } from './pages/audit.tsx';
 import { CertificatesPage } from './pages/certificates.tsx';
 import { ClusterPage } from './pages/cluster.tsx';
@@ -60,7 +60,7 @@ export async function readAccess(
     listTeams(request, signal),
     // Access rules authorize these requests, so the policies do not show who may send them.
     listAccessRequests(request, { limit: 1 }, signal).then(
-      ({ groups, total }) => groups.length + total > 0,
+      hasGroupsOrRequests,
       (error: unknown) => !hasStatus(error, 403),
     ),
   ]);

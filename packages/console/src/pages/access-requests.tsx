@@ -1,6 +1,6 @@
 import type { AccessRequestList, ReportedAccessRequest, RequestableGroup } from '@lockstep/reports/access-requests';
 import type { JSX } from 'preact';
-import { useContext, useRef, useState } from 'preact/hooks';
+import { useContext, useEffect, useRef, useState } from 'preact/hooks';
 import type { Requester } from '../api/request.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
@@ -25,7 +25,10 @@ export function AccessRequestsPage(): JSX.Element {
   const latest = useRef<readonly RequestableGroup[]>(undefined);
   if (query.kind === 'loaded') latest.current = query.value.groups;
   const groups = latest.current ?? [];
-  const [columns, decisionDialog] = useRequestColumns(query.kind === 'loaded' ? query.value.requests : [], refresh);
+  const [columns, decisionDialog] = useRequestColumns(
+    query.kind === 'loaded' ? query.value.requests : undefined,
+    refresh,
+  );
   return (
     <>
       <header class="title">
@@ -79,13 +82,19 @@ interface Decision {
 /**
  * Returns the columns of a table of requests, and the dialog that their buttons open. Render the dialog outside the
  * table, because a refresh replaces a row that has changed.
+ *
+ * @param requests - Undefined while they are unknown.
  */
 export function useRequestColumns(
-  requests: readonly ReportedAccessRequest[],
+  requests: readonly ReportedAccessRequest[] | undefined,
   refresh: () => void,
 ): readonly [Columns<ReportedAccessRequest>, JSX.Element | null] {
   const draft = useDraft<Decision>(`access decision ${location.hash}`);
   const [decision, setDecision] = useState(draft.value);
+  // A dialog keeps its first text, so a restored one waits for the requests. It then stays open during an outage.
+  const latest = useRef(requests);
+  latest.current = requests ?? latest.current;
+  const known = latest.current;
   const { clear } = useContext(WarningContext);
   const choose = (chosen: Decision): void => {
     // In the dialog, an earlier change's warning would seem to concern this request.
@@ -93,7 +102,7 @@ export function useRequestColumns(
     setDecision(chosen);
   };
   const listOtherGrants = ({ id, group, requester }: ReportedAccessRequest): readonly ReportedAccessRequest[] =>
-    requests.filter(
+    (known ?? []).filter(
       (one) =>
         one.id !== id &&
         one.state === 'active' &&
@@ -101,9 +110,9 @@ export function useRequestColumns(
         one.requester.entity_id === requester.entity_id,
     );
   const dialog =
-    decision === undefined ? null : (
+    decision === undefined || known === undefined ? null : (
       <DecisionDialog
-        decision={decision}
+        decision={{ ...decision, item: known.find(({ id }) => id === decision.item.id) ?? decision.item }}
         otherGrants={listOtherGrants(decision.item)}
         onInput={(text) => draft.set(text === '' ? undefined : { ...decision, text })}
         onClose={() => {
@@ -144,6 +153,17 @@ export async function listAccessRequests(
   signal?: AbortSignal,
 ): Promise<AccessRequestList> {
   return (await request(path, { query: { list: 'true', ...page }, signal })).data as AccessRequestList;
+}
+
+/** Reports whether the caller may ask for temporary access, or can see a request for it. */
+export const hasGroupsOrRequests = ({ groups, total }: AccessRequestList): boolean => groups.length + total > 0;
+
+/** Reads the user's access again when a list is the first to concern her, which sets `usesAccessRequests`. */
+export function useFirstAccessRequest(list: AccessRequestList | undefined): void {
+  const { usesAccessRequests, refreshAccess } = useSession();
+  useEffect(() => {
+    if (!usesAccessRequests && list !== undefined && hasGroupsOrRequests(list)) refreshAccess();
+  }, [list]);
 }
 
 /** Never rounds, because an approver decides on this duration. */
@@ -223,7 +243,7 @@ function describeEffect({ item, label }: Decision, otherGrants: readonly Reporte
     return `${effect}${item.requester.name} keeps the access until ${until}, through ${others}.`;
   }
   if (item.state === 'active') return 'The access ends now, with the credentials obtained with it.';
-  return label === 'End'
+  return label === 'End' && item.state === 'pending'
     ? 'This withdraws the request. If it has just been approved, the access ends, with the credentials obtained with it.'
     : '';
 }

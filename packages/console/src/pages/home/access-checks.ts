@@ -34,8 +34,7 @@ export const accessChecks: readonly Check[] = [
     title: 'Secret rotation',
     href: buildLink('access', ['rotations']),
     isAllowed: ({ can }) => can('sys/secret-rotations', 'read'),
-    run: async (request) =>
-      summarizeFindings(diagnoseSecretRotations((await request('sys/secret-rotations')).data), 'No secret is due'),
+    run: checkSecretRotations,
   },
   {
     title: 'Unused access',
@@ -46,19 +45,29 @@ export const accessChecks: readonly Check[] = [
 ];
 
 async function checkAccessRequests(request: Requester): Promise<Finding> {
-  const { requests, total } = await listAccessRequests(request, {});
+  const { requests, total, is_restricted: isRestricted = false } = await listAccessRequests(request, {});
   const details = requests.flatMap(({ requester: { name }, group, state, needs_review: needsReview }) => {
     if (needsReview) return `${name} took emergency access to ${group}`;
     return state === 'pending' ? `${name} asks for ${group}` : [];
   });
   // Open requests come first, so a page with a closed one has them all.
-  const isIncomplete = total > requests.length && requests.every(isOpenRequest);
-  const scope = isIncomplete ? ` among the first ${requests.length}` : '';
+  const isTruncated = total > requests.length && requests.every(isOpenRequest);
+  const scope = isTruncated ? ` among the first ${requests.length}` : '';
   return {
     needsAttention: details.length > 0,
-    isIncomplete,
+    isIncomplete: isTruncated || isRestricted,
     summary: `${details.length || 'None'} awaiting a decision${scope}`,
-    details,
+    details: isRestricted ? [...details, 'Only the requests that you may see were checked'] : details,
+  };
+}
+
+async function checkSecretRotations(request: Requester): Promise<Finding> {
+  const { data } = await request('sys/secret-rotations');
+  const isRestricted = data['is_restricted'] === true;
+  const details = isRestricted ? ['Only the secrets whose metadata you may read were checked'] : [];
+  return {
+    ...summarizeFindings(diagnoseSecretRotations(data), 'No secret is due', details),
+    isIncomplete: isRestricted,
   };
 }
 

@@ -4,6 +4,7 @@ import { hasStatus, type Requester } from '../../api/request.ts';
 import { type Session, useSession } from '../../api/session.ts';
 import { toApiError, type QueryState, useQuery } from '../../api/use-query.ts';
 import { formatCount } from '../../components/count.ts';
+import { listAccessRequests, useFirstAccessRequest } from '../access-requests.tsx';
 import { accessChecks, accessRequestCheck } from './access-checks.ts';
 import { type Check, checks, type Finding } from './checks.ts';
 import { publicCertificateCheck } from './public-certificates.ts';
@@ -25,6 +26,7 @@ interface Result extends Pick<Finding, 'summary' | 'details'> {
 /** Runs the checks that the token may run, shows the worst results first, and names the other checks. */
 export function AttentionList(): JSX.Element {
   const session = useSession();
+  useAccessRequestPoll();
   const relevant = [...serviceChecks, accessRequestCheck, ...checks, publicCertificateCheck, ...accessChecks].filter(
     (one) => one.applies?.(session) !== false,
   );
@@ -47,6 +49,17 @@ export function AttentionList(): JSX.Element {
       {skipped.length === 0 ? null : <small>Your policies do not allow checking: {skipped.join(', ')}.</small>}
     </section>
   );
+}
+
+/** Looks for the first request that an approver can see. Until then, the requests' check does not apply to her. */
+function useAccessRequestPoll(): void {
+  const { request, usesAccessRequests } = useSession();
+  const [query] = useQuery(
+    String(usesAccessRequests),
+    async (signal) => (usesAccessRequests ? undefined : await listAccessRequests(request, { limit: 1 }, signal)),
+    pollIntervalMs,
+  );
+  useFirstAccessRequest(query.kind === 'loaded' ? query.value : undefined);
 }
 
 /** Returns each result as soon as it is known, and the state of the whole round. */

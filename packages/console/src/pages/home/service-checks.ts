@@ -1,7 +1,6 @@
 // The checks on the home page that concern services and their hosts.
 import type { Requester } from '../../api/request.ts';
 import { listHosts, readServiceHealth, summarizeHealth } from '../../api/services.ts';
-import type { Session } from '../../api/session.ts';
 import { formatCount } from '../../components/count.ts';
 import { buildLink } from '../../router.ts';
 import type { Check, Finding } from './checks.ts';
@@ -19,13 +18,12 @@ export const serviceChecks: readonly Check[] = [
   { title: 'Host agents', href: buildLink('hosts'), isAllowed: ({ can }) => can('sys/hosts', 'read'), run: checkHosts },
 ];
 
-async function checkServices(request: Requester, _nowMs: number, { permissions }: Session): Promise<Finding> {
+async function checkServices(request: Requester): Promise<Finding> {
   const options = { includesChildren: true };
   let health = await readServiceHealth(request, options);
   for (let sent = 1; health.pending && sent < healthRequestsMax; sent += 1)
     health = await readServiceHealth(request, options);
-  // No service has the name `*`, so only a rule for all names matches it.
-  const isRestricted = !permissions.can('sys/services/*', 'read');
+  const isRestricted = health.is_restricted === true;
   const summary = summarizeHealth(health) || 'You have no services';
   const details = health.services
     .filter(({ result }) => result !== 'ok')

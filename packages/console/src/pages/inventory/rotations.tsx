@@ -48,12 +48,12 @@ export function RotationsPage(): JSX.Element {
       <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current="Secret rotation" />
       <h1>Secret rotation</h1>
       <QueryResult query={query} resource="the rotation dates" showsCheckTime>
-        {({ secrets, isTruncated }) => (
+        {({ secrets, isTruncated, isRestricted }) => (
           <PagedTable
             title={`Due within ${rotationNoticeDays} days`}
             source={{ items: secrets, total: secrets.length }}
             hint={`Write a new version of each secret.${isTruncated ? ' More secrets are due than this list shows.' : ''}`}
-            empty="No secret is due. Set a rotation date on a secret's page."
+            empty={`No secret ${isRestricted ? 'whose metadata you may read ' : ''}is due. Set a rotation date on a secret's page.`}
             columns={columns}
           />
         )}
@@ -65,7 +65,7 @@ export function RotationsPage(): JSX.Element {
 async function listDueSecrets(
   request: Requester,
   signal?: AbortSignal,
-): Promise<{ readonly secrets: readonly DueSecret[]; readonly isTruncated: boolean }> {
+): Promise<{ readonly secrets: readonly DueSecret[]; readonly isTruncated: boolean; readonly isRestricted: boolean }> {
   const { data } = await request('sys/secret-rotations', { query: { within: `${rotationNoticeDays}d` }, signal });
   const secrets = asObjectArray(data['secrets']).map((secret) => ({
     namespace: asString(secret['namespace']),
@@ -74,5 +74,5 @@ async function listDueSecrets(
     time: asString(secret['next_rotation_time']),
     isOverdue: secret['overdue'] === true,
   }));
-  return { secrets, isTruncated: data['truncated'] === true };
+  return { secrets, isTruncated: data['truncated'] === true, isRestricted: data['is_restricted'] === true };
 }

@@ -60,7 +60,10 @@ export function HostsPage(): JSX.Element {
               text={formatCommand('host invite', namespace, words`--group GROUP NAME`)}
             />
             <IfAllowed path="sys/enrollment-rules/" to="list">
-              <Disclosure title="Machines that enroll themselves" render={() => <SelfEnrollment />} />
+              <Disclosure
+                title="Machines that enroll themselves"
+                render={() => <SelfEnrollment intervalMs={refreshIntervalMs} />}
+              />
             </IfAllowed>
           </>
         )}

@@ -20,17 +20,18 @@ const ruleColumns: Columns<ListedRule> = {
 };
 
 /** Shows which machines may enroll themselves, and which may not. */
-export function SelfEnrollment(): JSX.Element {
+export function SelfEnrollment({ intervalMs }: { readonly intervalMs: number }): JSX.Element {
   const session = useSession();
-  const [rules] = useQuery('enrollment-rules', async (signal) => {
+  const listRules = async (signal: AbortSignal): Promise<readonly ListedRule[]> => {
     const listed: ListedRule[] = [];
     for (const group of await listKeys(session, 'sys/enrollment-rules', signal)) {
       const { data } = await session.request(`sys/enrollment-rules/${encodeURIComponent(group)}`, { signal });
       listed.push({ ...(data as HostEnrollmentRule), group });
     }
     return listed;
-  });
-  const [barred] = useQuery('barred-hosts', (signal) => listKeys(session, 'sys/hosts/barred', signal));
+  };
+  const [rules] = useQuery('enrollment-rules', listRules, intervalMs);
+  const [barred] = useQuery('barred-hosts', (signal) => listKeys(session, 'sys/hosts/barred', signal), intervalMs);
   const barredColumns: Columns<string> = {
     Host: (name) => <code>{name}</code>,
     'To let it enroll again': (name) => <code>{formatCommand('host allow', session.namespace, words`${name}`)}</code>,

@@ -214,10 +214,11 @@ function Secrets(props: { readonly service: Service; readonly check: ServiceChec
   );
 }
 
-/** A step covers a whole secret, so it also fails for the lack of another field. `field` is empty for all fields. */
+/** A step covers a whole path, so it also fails because of another field. `field` is empty for all fields. */
 function getFieldResult(step: ServiceCheckStep, field: string): ServiceCheckStep['result'] | undefined {
-  const { result, missing_secret: missing, field_names: names } = step;
-  if (field === '' || missing === undefined || missing.fields.includes(field)) return result;
+  const { result, field_names: names } = step;
+  const failed = step.failed_fields ?? step.missing_secret?.fields;
+  if (field === '' || failed === undefined || failed.includes(field)) return result;
   return names?.includes(field) === true ? 'ok' : undefined;
 }
 

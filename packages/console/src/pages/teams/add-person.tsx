@@ -1,4 +1,4 @@
-import type { TeamPerson } from '@lockstep/reports/team-people';
+import { type AddedPerson, formatMembership, type TeamPerson } from '@lockstep/reports/team-people';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { asString } from '../../api/fields.ts';
@@ -21,8 +21,8 @@ const roles = [
 
 interface Addition {
   readonly response: ApiResponse;
-  /** True if a lead was added as a member. An addition never takes a role away. */
-  readonly remainsLead: boolean;
+  /** The role that the user chose. An addition never takes a role away, so a lead remains one. */
+  readonly role: string;
 }
 
 /** Button that adds a person to a team, and shows her invitation if she has no login. */
@@ -49,20 +49,17 @@ export function AddPersonButton(props: {
       props.onDone();
       throw new Error('Nobody was added, because the list of people could not be read. Try again.');
     }
-    const body = { name: field('name').trim(), lead: field('role') === 'lead' };
-    const { value: people, state } = props.people;
+    const role = field('role');
+    const body = { name: field('name').trim(), lead: role === 'lead' };
     // After a refusal, the page shows the current people before the user tries again.
     const response = await keepPageOpen(
       request(getPeoplePath(props.team, 'add'), {
         method: 'POST',
-        precondition: state,
+        precondition: props.people.state,
         body,
       }),
     ).finally(props.onDone);
-    const wasLead = people.some(
-      ({ kind, name, role }) => kind === 'person' && name === response.data['name'] && role === 'lead',
-    );
-    setAdded({ response, remainsLead: wasLead && !body.lead });
+    setAdded({ response, role });
     close();
   };
   return (
@@ -105,12 +102,18 @@ export function AddPersonButton(props: {
 function AddedDialog(props: Addition & { readonly team: string; readonly onClose: () => void }): JSX.Element {
   const { namespace } = useSession();
   const { data } = props.response;
-  const name = asString(data['name']);
-  const outcome = data['state'] === 'added' ? `Added ${name}` : `${name} already has this role`;
-  if (data['state'] !== 'invited')
+  const added = data as AddedPerson;
+  const { name, state } = added;
+  const membership = formatMembership(added, props.team);
+  const remainsLead = added.role === 'lead' && props.role !== 'lead';
+  const outcome = state === 'added' ? `Added ${name}` : `${name} already has this role`;
+  if (state !== 'invited')
     return (
-      <Dialog title={props.remainsLead ? `${name} remains a lead` : outcome} onClose={props.onClose}>
-        {props.remainsLead ? (
+      <Dialog title={remainsLead ? `${name} remains a lead` : outcome} onClose={props.onClose}>
+        <p>
+          <bdi>{name}</bdi> is {membership}.
+        </p>
+        {remainsLead ? (
           <p>
             To make a lead a member, run <code>lockstep team remove {props.team} NAME --lead</code>.
           </p>
@@ -123,6 +126,9 @@ function AddedDialog(props: Addition & { readonly team: string; readonly onClose
   const link = buildInvitationLink({ namespace, username: name, secret: asString(data['secret']) });
   return (
     <OnlyCopyDialog title={`Invited ${name}`} fileName={`${name}-invitation.txt`} text={link} onClose={props.onClose}>
+      <p>
+        With this invitation, {name} will be {membership}.
+      </p>
       <p>
         Send this link privately to {name}, who opens it in a browser. It is shown only now. It works once, until{' '}
         {formatLocalTime(Date.parse(asString(data['expire_time'])))}, and <strong>only while you stay logged in</strong>

@@ -1,9 +1,12 @@
 import type { RequestableGroup } from '@lockstep/reports/access-requests';
-import { getEnvironmentFolder, getTeamGroupName } from '@lockstep/service/team-names';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
+import type { EnrolledHost } from '@lockstep/reports/service-reports';
+import type { Team } from '@lockstep/reports/team-reports';
+import { getEnvironmentFolder, getTeamGroupName, listOwnPlaces, parseOwnedName } from '@lockstep/service/team-names';
 import type { JSX } from 'preact';
 import { listHosts, listServices, readServiceHealth } from '../../api/services.ts';
 import { useSession } from '../../api/session.ts';
-import type { ListedTeam } from '../../api/teams.ts';
+import { type ListedTeam, readTeam } from '../../api/teams.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { CheckTime } from '../../components/check-time.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
@@ -14,6 +17,7 @@ import { ResultLabel } from '../services/check.tsx';
 
 const pollIntervalMs = 30_000;
 const visibleRowsMax = 6;
+const hiddenText = 'You may not see them';
 
 interface CardsProps {
   readonly team: ListedTeam;
@@ -40,13 +44,15 @@ export function EnvironmentCards({ team, requestable, onRequested }: CardsProps)
   const mayListHosts = permissions.can('sys/hosts', 'read');
   const [hosts] = useQuery(
     String(mayListHosts),
-    async (signal) => (mayListHosts ? (await listHosts(request, signal)).hosts : []),
+    async (signal) =>
+      mayListHosts
+        ? { ...(await listHosts(request, signal)), team: await readTeam(request, team.name, signal) }
+        : undefined,
     pollIntervalMs,
   );
   const renderCard = (environment: string, isOpen: boolean): JSX.Element => {
     const group = getTeamGroupName(team.name, environment);
     const folder = getEnvironmentFolder({ team: team.name, environment });
-    const seesHosts = mayListHosts && permissions.canBelow(`sys/hosts/groups/${group}/`, 'update');
     const seesServices = permissions.can(`sys/services/${group}`, 'read');
     const asked = team.role === 'lead' ? [] : requestable.filter((one) => one.name === group && one.can_request);
     return (
@@ -62,7 +68,7 @@ export function EnvironmentCards({ team, requestable, onRequested }: CardsProps)
         <QueryResult query={services} resource="the services">
           {(all) => (
             <Rows
-              empty={seesServices ? 'None' : 'You may not see them'}
+              empty={seesServices ? 'None' : hiddenText}
               rows={all
                 .filter(({ owner }) => owner === group)
                 .sort((a, b) => Number(a.result === 'ok') - Number(b.result === 'ok'))
@@ -80,19 +86,13 @@ export function EnvironmentCards({ team, requestable, onRequested }: CardsProps)
         </QueryResult>
         <h3>Hosts</h3>
         <QueryResult query={hosts} resource="the hosts">
-          {(all) => (
-            <Rows
-              empty={seesHosts ? 'None' : 'You may not see them'}
-              rows={all
-                .filter((host) => `${host.group}-`.startsWith(`${group}-`))
-                .map(({ name, state }) => (
-                  <p key={name} class="title">
-                    <code>{name}</code>
-                    <small class={['enrolled', 'invited'].includes(state) ? undefined : 'gone'}>{state}</small>
-                  </p>
-                ))}
-            />
-          )}
+          {(listed) =>
+            listed === undefined ? (
+              <Rows empty={hiddenText} rows={[]} />
+            ) : (
+              <HostRows {...listed} environment={environment} />
+            )
+          }
         </QueryResult>
         {/* The button looks for its groups' unsent input when it is first rendered. */}
         {asked.length === 0 ? null : (
@@ -112,6 +112,46 @@ export function EnvironmentCards({ team, requestable, onRequested }: CardsProps)
         {Object.entries(team.environments).map(([environment, { open }]) => renderCard(environment, open))}
       </div>
       <CheckTime query={services} />
+    </>
+  );
+}
+
+interface HostRowsProps {
+  readonly team: Team;
+  readonly environment: string;
+  readonly hosts: readonly EnrolledHost[];
+  /** True if `hosts` has only those that the user may remove. */
+  readonly isRestricted: boolean;
+}
+
+/** Lists the hosts of an environment's own groups, and of the groups in its `runs_on`. */
+function HostRows({ team, environment, hosts, isRestricted }: HostRowsProps): JSX.Element {
+  const { permissions, teams } = useSession();
+  const places = [
+    ...listOwnPlaces({ team: team.name, environment }),
+    ...(team.environments[environment]?.runs_on ?? []),
+  ];
+  const patterns = places.flatMap(listPlaceGroups);
+  const includes = (group: string): boolean => {
+    // An environment's own groups run no other services, even if a pattern matches them.
+    const owner = parseOwnedName(group);
+    const isOwned = teams.some((one) => one.name === owner?.team && Object.hasOwn(one.environments, owner.environment));
+    if (isOwned) return owner?.team === team.name && owner.environment === environment;
+    return patterns.some((one) => (one.endsWith('*') ? group.startsWith(one.slice(0, -1)) : group === one));
+  };
+  const seesAll = !isRestricted || patterns.every((one) => permissions.can(`sys/hosts/groups/${one}/remove`, 'update'));
+  const rows = hosts
+    .filter(({ group }) => includes(group))
+    .map(({ name, state }) => (
+      <p key={name} class="title">
+        <code>{name}</code>
+        <small class={['enrolled', 'invited'].includes(state) ? undefined : 'gone'}>{state}</small>
+      </p>
+    ));
+  return (
+    <>
+      <Rows empty={seesAll ? 'None' : hiddenText} rows={rows} />
+      {seesAll || rows.length === 0 ? null : <p class="muted">There may be others, which you may not see</p>}
     </>
   );
 }

@@ -1,4 +1,4 @@
-import type { TeamPerson, RemovedPerson } from '@lockstep/reports/team-people';
+import type { TeamPerson } from '@lockstep/reports/team-people';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { useSession } from '../../api/session.ts';
@@ -8,12 +8,19 @@ import { ConfirmDialog } from '../../components/confirm-button.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { AddPersonButton } from './add-person.tsx';
-import { describeOwnRemoval, RemovalDialog } from './removal.tsx';
+import { describeOwnRemoval, type Removal, RemovalDialog } from './removal.tsx';
 import { NoItems } from '../../components/notices.tsx';
 import { unknownState } from '../../api/precondition.ts';
 
 const pollIntervalMs = 30_000;
 const kindNotes = { person: '', group: 'external group', invitation: 'invited' } as const;
+const removalEffects = {
+  person:
+    'Access to the team ends now, with its database accounts and certificates. A login that only this team uses is deleted, which cannot be undone.',
+  group:
+    'Its people lose the access that the group gives them now, and their database accounts soon. Their certificates stay valid, and you can revoke them in the next step.',
+  invitation: 'The invitation stops working.',
+} as const;
 
 /** Lists a team's people, and lets a lead add and remove them. */
 export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
@@ -27,12 +34,12 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
   );
   const state = query.kind === 'loaded' ? query.value.state : unknownState;
   const [leaving, setLeaving] = useState<TeamPerson>();
-  const [removal, setRemoval] = useState<RemovedPerson>();
+  const [removal, setRemoval] = useState<Removal>();
   const isSelf = ({ id }: { readonly id: string }): boolean => id !== '' && id === self['entity_id'];
   const remove = async (person: TeamPerson): Promise<void> => {
     const removed = await removePerson(request, team.name, { value: person, state });
     if (isSelf(removed) && removed.is_login_deleted) end(describeOwnRemoval(team.name, removed, namespace));
-    else setRemoval(removed);
+    else setRemoval({ ...removed, kind: person.kind });
   };
   const closeRemoval = (): void => {
     setRemoval(undefined);
@@ -44,10 +51,14 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
       Remove
     </button>
   );
+  const people = query.kind === 'loaded' ? query.value.value.filter(({ kind }) => kind === 'person') : [];
+  const peopleByName = Map.groupBy(people, ({ name }) => name);
+  const hasNamesake = ({ kind, name }: TeamPerson): boolean =>
+    kind === 'person' && peopleByName.get(name)?.length !== 1;
   const columns: Columns<TeamPerson> = {
-    Name: ({ name, kind }) => (
+    Name: (person) => (
       <>
-        <bdi>{name}</bdi> <small>{kindNotes[kind]}</small>
+        <bdi>{person.name}</bdi> <small>{hasNamesake(person) ? `ID ${person.id}` : kindNotes[person.kind]}</small>
       </>
     ),
     Role: ({ role, environments }) => (
@@ -86,9 +97,7 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
             refresh();
           }}
         >
-          {leaving.kind === 'invitation'
-            ? 'The invitation stops working.'
-            : 'Access to the team ends now, with its database accounts and certificates. A login that only this team uses is deleted, which cannot be undone.'}
+          {removalEffects[leaving.kind]}
         </ConfirmDialog>
       )}
       {removal === undefined ? null : <RemovalDialog team={team.name} removal={removal} onClose={closeRemoval} />}

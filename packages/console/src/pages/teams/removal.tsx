@@ -1,40 +1,47 @@
 import { words } from '@lockstep/contract/command-line';
-import type { TeamExposure, RemovedPerson } from '@lockstep/reports/team-people';
+import { toSingleLine } from '@lockstep/reports/control-characters';
+import type { RemovedPerson, TeamExposure, TeamExposures, TeamPerson } from '@lockstep/reports/team-people';
 import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
 import { formatCommand } from '../../api/command-line.ts';
 import { useSession } from '../../api/session.ts';
-import { getPeoplePath, readExposures } from '../../api/teams.ts';
+import { getPeoplePath, readExposures, revokeCertificates } from '../../api/teams.ts';
 import { useQuery } from '../../api/use-query.ts';
+import { ConfirmButton } from '../../components/confirm-button.tsx';
 import { formatCount } from '../../components/count.ts';
+import { downloadFile } from '../../components/download.ts';
 import { Dialog } from '../../components/forms.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { Warnings } from '../../components/response-fields.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 
+const formatKind = (kind: TeamExposure['kind']): string => kind.replace('-', ' ');
+
 const columns: Columns<TeamExposure> = {
   Name: ({ name }) => <code>{name}</code>,
   Kind: ({ kind, detail }) => (
     <>
-      {kind.replace('-', ' ')} <small>{detail}</small>
+      {formatKind(kind)} <small>{detail}</small>
     </>
   ),
 };
 
+export type Removal = RemovedPerson & Pick<TeamPerson, 'kind'>;
+
 interface RemovalProps {
   readonly team: string;
-  readonly removal: RemovedPerson;
+  readonly removal: Removal;
   readonly onClose: () => void;
 }
 
 /** Shows the outcome of a removal, and what to replace and review. */
 export function RemovalDialog({ team, removal, onClose }: RemovalProps): JSX.Element {
-  const { id } = removal;
   return (
     <Dialog title={describeOutcome(team, removal)} onClose={onClose}>
       {listEffects(removal).map((effect) => (
         <p key={effect}>{effect}</p>
       ))}
-      {id === '' ? null : <Exposures team={team} id={id} />}
+      {removal.id === '' ? null : <Exposures team={team} removal={removal} />}
       <button type="button" onClick={onClose}>
         Done
       </button>
@@ -71,30 +78,87 @@ function describeExposuresCommand(team: string, id: string, namespace: string): 
   return `To see what to replace and review, a lead of the team runs: ${command}`;
 }
 
-function Exposures({ team, id }: { readonly team: string; readonly id: string }): JSX.Element {
+/** Formats the lists as a text file. */
+function formatExposures({ replace, review, gaps }: TeamExposures, introduction: readonly string[]): string {
+  const formatItem = ({ kind, name, detail }: TeamExposure): string =>
+    `${formatKind(kind)} ${name}${detail === '' ? '' : ` (${detail})`}`;
+  const lines = [
+    ...introduction,
+    '',
+    ...replace.map((item) => `Replace  ${formatItem(item)}`),
+    ...review.map((item) => `Review   ${formatItem(item)}`),
+    ...gaps.map((gap) => `Unknown  ${gap}`),
+  ];
+  return lines.map((line) => `${toSingleLine(line)}\n`).join('');
+}
+
+function Exposures({ team, removal }: Omit<RemovalProps, 'onClose'>): JSX.Element {
   const { request, namespace } = useSession();
+  const { id, name, kind } = removal;
   const [query, refresh] = useQuery(id, (signal) => readExposures(request, team, id, signal));
+  const command = describeExposuresCommand(team, id, namespace);
+  const download = (exposures: TeamExposures): void =>
+    downloadFile(
+      `${name}-removal.txt`,
+      new Blob([formatExposures(exposures, [describeOutcome(team, removal), command])]),
+    );
   const renderList = (title: string, items: readonly TeamExposure[]): JSX.Element => (
     <PagedTable title={title} source={{ items, total: items.length }} columns={columns} empty="Nothing was found." />
   );
+  // A certificate with another name is not stored, and cannot be revoked.
+  const mayHaveCertificates =
+    query.kind !== 'loaded' || query.value.replace.some((item) => item.name.startsWith('pki/cert/'));
   return (
     <>
       <QueryResult query={query} resource="what to replace and review">
-        {({ replace, review, gaps }) => (
+        {(exposures) => (
           <>
-            {renderList('Replace', replace)}
-            {renderList('Review', review)}
-            <Warnings warnings={gaps} />
+            {renderList('Replace', exposures.replace)}
+            {renderList('Review', exposures.review)}
+            <Warnings warnings={exposures.gaps} />
+            <button type="button" class="quiet" onClick={() => download(exposures)}>
+              Download the lists
+            </button>
           </>
         )}
       </QueryResult>
-      {query.kind === 'failed' && query.error.status === 403 ? (
-        <p>{describeExposuresCommand(team, id, namespace)}</p>
-      ) : null}
+      <p>{command}</p>
       {query.kind === 'failed' ? (
         <button type="button" class="quiet" onClick={refresh}>
           Read the lists again
         </button>
+      ) : null}
+      {kind === 'group' && mayHaveCertificates ? (
+        <GroupCertificates team={team} removal={removal} isListed={query.kind === 'loaded'} />
+      ) : null}
+    </>
+  );
+}
+
+/** Offers to revoke the certificates of a group's people, which the group's removal leaves valid. */
+function GroupCertificates(props: Omit<RemovalProps, 'onClose'> & { readonly isListed: boolean }): JSX.Element {
+  const { request, namespace } = useSession();
+  const { team, removal } = props;
+  const [count, setCount] = useState<number>();
+  // The lists are not read again, because they would omit the revoked certificates, which servers may still use.
+  if (count !== undefined)
+    return <p role="status">Revoked {formatCount(count, 'certificate')}. The lists show the state before that.</p>;
+  const path = getPeoplePath(team, 'revoke-certificates');
+  return (
+    <>
+      <p>
+        The removal has revoked no certificate. To revoke them later, a lead of the team runs:{' '}
+        {formatCommand('write', namespace, words`${path} id=${removal.id}`)}
+      </p>
+      {props.isListed ? (
+        <ConfirmButton
+          label="Revoke the certificates"
+          question={`Revoke the certificates of the people of ${removal.name}?`}
+          onConfirm={async () => setCount(await revokeCertificates(request, team, removal.id))}
+        >
+          This revokes every certificate that they have obtained from the roles of {team}, even if they are still in the
+          team. It cannot be undone.
+        </ConfirmButton>
       ) : null}
     </>
   );

@@ -7,7 +7,7 @@ import type { ListedTeam } from '../../api/teams.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { QueryResult } from '../../components/query-result.tsx';
 import { PagedTable } from '../../reports/paged-list.tsx';
-import { isOpenRequest, listAccessRequests, useRequestColumns } from '../access-requests.tsx';
+import { isOpenRequest, listAccessRequests, useFirstAccessRequest, useRequestColumns } from '../access-requests.tsx';
 import { KeyGrid } from '../environments/key-grid.tsx';
 import { listEnvironment } from '../environments/read-keys.ts';
 import { EnvironmentCards } from './environment-cards.tsx';
@@ -17,18 +17,15 @@ const pollIntervalMs = 5_000;
 
 /** Page that shows a team's environments, open requests, secrets and people. */
 export function TeamPage({ team }: { readonly team: ListedTeam }): JSX.Element {
-  const { request, usesAccessRequests } = useSession();
+  const { request } = useSession();
   const groups = Object.keys(team.environments).map((environment) => getTeamGroupName(team.name, environment));
-  const [query, refresh] = useQuery(
-    String(usesAccessRequests),
-    async (signal) => (usesAccessRequests ? await listAccessRequests(request, {}, signal) : undefined),
-    pollIntervalMs,
-  );
+  const [query, refresh] = useQuery('requests', (signal) => listAccessRequests(request, {}, signal), pollIntervalMs);
   const list = query.kind === 'loaded' ? query.value : undefined;
+  useFirstAccessRequest(list);
   useTemporaryAccess(list?.requests);
   const open = list?.requests.filter(isOpenRequest) ?? [];
   const items = open.filter(({ group }) => groups.includes(group));
-  const [columns, decisionDialog] = useRequestColumns(items, refresh);
+  const [columns, decisionDialog] = useRequestColumns(list?.requests, refresh);
   return (
     <>
       <header class="title">
