@@ -30,8 +30,6 @@ interface DueSecret {
 export function RotationsPage(): JSX.Element {
   const session = useSession();
   const [query] = useQuery('rotations', (signal) => listDueSecrets(session.request, signal), pollIntervalMs);
-  const isRestricted = !session.permissions.can('sys/secret-rotations', 'sudo');
-  const qualifier = isRestricted ? ' that you may see' : '';
   const columns: Columns<DueSecret> = {
     Secret: ({ namespace, mount, name }) => (
       <NamespacedLink
@@ -52,15 +50,15 @@ export function RotationsPage(): JSX.Element {
       <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current="Secret rotation" />
       <h1>Secret rotation</h1>
       <QueryResult query={query} resource="the rotation dates" showsCheckTime>
-        {({ secrets, isTruncated }) => (
+        {({ secrets, isTruncated, isRestricted }) => (
           <PagedTable
             title={`Due within ${rotationNoticeDays} days`}
             source={{ items: secrets, total: secrets.length }}
             hint={`Write a new version of each secret.${isRestricted ? restrictedNote : ''}${isTruncated ? truncatedNote : ''}`}
             empty={
               isTruncated
-                ? `No due secret${qualifier} was found.${truncatedNote}`
-                : `No secret${qualifier} is due. Set a rotation date on a secret's page.`
+                ? `No due secret${isRestricted ? ' that you may see' : ''} was found.${truncatedNote}`
+                : `No secret${isRestricted ? ' that you may see' : ''} is due. Set a rotation date on a secret's page.`
             }
             columns={columns}
           />
@@ -73,7 +71,7 @@ export function RotationsPage(): JSX.Element {
 async function listDueSecrets(
   request: Requester,
   signal?: AbortSignal,
-): Promise<{ readonly secrets: readonly DueSecret[]; readonly isTruncated: boolean }> {
+): Promise<{ readonly secrets: readonly DueSecret[]; readonly isTruncated: boolean; readonly isRestricted: boolean }> {
   const { data } = await request('sys/secret-rotations', { query: { within: `${rotationNoticeDays}d` }, signal });
   const secrets = asObjectArray(data['secrets']).map((secret) => ({
     namespace: asString(secret['namespace']),
@@ -82,5 +80,5 @@ async function listDueSecrets(
     time: asString(secret['next_rotation_time']),
     isOverdue: secret['overdue'] === true,
   }));
-  return { secrets, isTruncated: data['truncated'] === true };
+  return { secrets, isTruncated: data['truncated'] === true, isRestricted: data['is_restricted'] === true };
 }
