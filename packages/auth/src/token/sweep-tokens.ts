@@ -47,7 +47,7 @@ export async function findExpiredTokens(
  * - an invalid ancestor,
  * - no remaining uses,
  * - an expiry that `expiryCursor`, the cursor of `findExpiredTokens`, had passed before the token was committed, or
- * - a use count that the snapshot restore at `rollbackMs` may have reset.
+ * - a use count that the snapshot restore at `rollbackMs` may have reset, even if they predate `createdFromMs`.
  *
  * The returned `next` cursor is '' when the scan is complete.
  */
@@ -60,8 +60,11 @@ export async function findInvalidatedTokens(
   const keys = await state.keys({ prefix: tokenPrefix, limit, ...(from === '' ? {} : { from }) });
   const dead = keys
     .map((key) => key.slice(tokenPrefix.length))
-    .filter((id) => isCreatedFrom(state, id, createdFromMs))
     .filter((id) => {
+      if (!isCreatedFrom(state, id, createdFromMs)) {
+        const token = readTokenRecord(state, id);
+        return token !== undefined && mayTokenUseCountBeRolledBack(token, rollbackMs);
+      }
       const found = lookupToken(state, id, nowMs);
       if (found.kind === 'alive') return mayTokenUseCountBeRolledBack(found.token, rollbackMs);
       if (found.reason === 'expired') {

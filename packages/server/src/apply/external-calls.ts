@@ -42,17 +42,17 @@ export function areRequestedCallsAllowed(runtime: ExternalCallPermit): boolean {
 }
 
 /**
- * Returns the time of a promotion that awaits `lockstep lease resume`, or 0. Tokens and leases from before that time
+ * Returns the time of a rollback that awaits `lockstep lease resume`, or 0. Tokens and leases from before that time
  * may have lost a renewal, so their expiry must remove nothing.
  */
-export function getPausedPromotionMs(runtime: ExternalCallPermit): number {
-  return runtime.rollback.isPromotion && !runtime.areExternalCallsAllowed() ? runtime.rollback.timeMs : 0;
+export function getPausedRollbackMs(runtime: ExternalCallPermit): number {
+  return runtime.areExternalCallsAllowed() ? 0 : runtime.rollback.timeMs;
 }
 
 /** Returns whether the leader may end a lease that has expired or is marked for revocation. */
 export function mayEndLease(runtime: ExternalCallPermit, { isRevoking, issuedMs, renewedMs }: Lease): boolean {
   if (!areRequestedCallsAllowed(runtime)) return false;
-  return isRevoking || Math.max(issuedMs, renewedMs) >= getPausedPromotionMs(runtime);
+  return isRevoking || Math.max(issuedMs, renewedMs) >= getPausedRollbackMs(runtime);
 }
 
 export function createExternalCallsPausedError(): LockstepError {

@@ -1,5 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/api/cleanup/sweep';
 import { keysPerExpirySweepMax } from '@lockstep/server/limits';
 import { idempotencyTtlMs } from '@lockstep/server/apply/idempotency';
 import { readPlaintextFromDisk } from '../../../support/plaintext-on-disk.fixture.ts';
@@ -77,6 +79,44 @@ describe('tokens', () => {
     await node.call('POST', 'auth/token/revoke', { body: { token: parent.client_token } });
     await waitUntil(async () => !(await listAccessors()).includes(child.accessor));
   });
+});
+
+test('a paused cluster keeps the leases of expired tokens until it is resumed, but not of limited-use ones', async () => {
+  const { client: root } = node;
+  await root.write('sys/mounts/pki', { type: 'pki' });
+  await root.write('pki/root/generate/internal', { common_name: 'root', key_type: 'ec', ttl: '700h' });
+  await root.write('pki/roles/web', { allow_any_name: true, key_type: 'ec', generate_lease: true, ttl: '600h' });
+  const expired = await newToken({ policies: ['root'], ttl: '1h' });
+  const child = await newToken({ policies: ['root'], ttl: '10h' }, expired.client_token);
+  const limited = await newToken({ policies: ['root'], ttl: '10h', num_uses: 5 });
+  const expiredLimited = await newToken({ policies: ['root'], ttl: '1h', num_uses: 5 });
+  const tokens = [expired, child, limited, expiredLimited].map(({ client_token: token }) => token);
+  const leaseIds: unknown[] = [];
+  for (const token of tokens)
+    leaseIds.push(await root.with({ token }).write('pki/issue/web', { common_name: 'a' }, 'lease_id'));
+  const { bytes } = await node.call('GET', 'sys/storage/raft/snapshot');
+
+  const seal = { type: 'static', key_file: join(node.configFile, '../../seal.key') };
+  const copy = await startTestNode({ settings: { seal } });
+  onTestFinished(() => copy.close());
+  copy.advance(5 * 3_600_000);
+  await copy.client.write('sys/storage/raft/snapshot-force', bytes);
+  const operator = copy.client.with({ token: node.rootToken });
+  await waitUntil(async () => (await operator.status('GET', 'sys/mounts')) === 200);
+  const listKept = async (): Promise<readonly boolean[]> => {
+    const leases = (await operator.read('sys/leases/search', 'data.leases')) as { id: string; revoking: boolean }[];
+    return leaseIds.map((leaseId) => leases.some(({ id, revoking }) => id === leaseId && !revoking));
+  };
+  await expect.poll(async () => (await listKept()).slice(2), { timeout: 10_000 }).toEqual([false, false]);
+  // A child takes two further rounds.
+  const cursor = newSweepCursor();
+  for (let round = 0; round < 3; round++)
+    await sweepExpiredRecords(copy.server.context.runtime, performance.now() + 10_000, cursor);
+  expect(await listKept()).toEqual([true, true, false, false]);
+  for (const token of tokens) expect(await operator.with({ token }).status('GET', 'auth/token/lookup-self')).toBe(403);
+
+  await operator.write('sys/leases/resume', {});
+  await expect.poll(listKept, { timeout: 10_000 }).toEqual([false, false, false, false]);
 });
 
 test('purges a disabled mount from disk over several transactions', async () => {

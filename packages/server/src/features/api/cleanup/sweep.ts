@@ -11,7 +11,7 @@ import { findInvalidatedTokens, type TokenSweepBatch, findExpiredTokens } from '
 import { getTokenNamespace, readTokenRecord } from '@lockstep/auth/token/lookup';
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { LogWriter, StateReader, MountRouter } from '../../../request/runtime-interfaces.ts';
-import { getPausedPromotionMs } from '../../../apply/external-calls.ts';
+import { getPausedRollbackMs } from '../../../apply/external-calls.ts';
 import { listExpiredIdempotencyKeys } from '../../../apply/idempotency.ts';
 import { keysPerExpirySweepMax } from '../../../limits.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
@@ -43,7 +43,7 @@ type Commit = () => Promise<Swept>;
 interface Round {
   readonly runtime: SweepRuntime;
   readonly cursor: SweepCursor;
-  /** The round's cluster time, and the creation time before which tokens must stay. */
+  /** The round's cluster time, and the creation time before which expired tokens must stay. */
   readonly range: { readonly nowMs: number; readonly createdFromMs: number };
   readonly context: BatchContext;
   readonly onRemoved: RemovalListener | undefined;
@@ -89,7 +89,7 @@ export async function sweepExpiredRecords(
   const now = await runtime.confirmRead(deadline);
   const { restoredIndex } = runtime;
   // Removing a token revokes its leases, so a token that may have lost a renewal must stay.
-  const createdFromMs = getPausedPromotionMs(runtime);
+  const createdFromMs = getPausedRollbackMs(runtime);
   // A restore, or the end of a pause, can put work before the positions that the scans have reached.
   if (cursor.restoredIndex !== restoredIndex || cursor.createdFromMs !== createdFromMs)
     Object.assign(cursor, newSweepCursor(), { restoredIndex, createdFromMs });
@@ -144,11 +144,13 @@ async function prepareExpiredTokens(round: Round): Promise<Commit> {
 
 async function prepareInvalidatedTokens(round: Round): Promise<Commit> {
   const { runtime, cursor, range } = round;
+  // After a promotion, a marked lease ends at once, so even a limited-use token stays during the pause.
+  const sparesLimitedUse = runtime.rollback.isPromotion && range.createdFromMs > 0;
   const dead = await findInvalidatedTokens(runtime.state(clusterMounts.token), {
     ...range,
     from: cursor.allTokens,
     limit: tokensScannedPerCleanupMax,
-    rollbackMs: runtime.rollback.timeMs,
+    rollbackMs: sparesLimitedUse ? 0 : runtime.rollback.timeMs,
     expiryCursor: cursor.expired,
   });
   // Advance the token scan even if its batch fails. The next full scan finds any tokens that were missed.
