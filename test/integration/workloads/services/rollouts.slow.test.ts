@@ -11,6 +11,9 @@ import { runLockstep } from '../agent/services.fixture.ts';
 import { enrollHost, readCheck, readStatus, report } from './diagnosis.fixture.ts';
 import { createTeam, logInOnHost, manageServices, prepareNamespace, rule } from './team.fixture.ts';
 
+/** After a burst, a host may change its report only once in this time. */
+const reportIntervalMs = 30_000;
+
 let node: TestNode;
 let root: TestClient;
 let team: TestClient;
@@ -510,4 +513,122 @@ test('hosts keep a revision whose passes a restore has lost', async () => {
   await root.write('sys/storage/raft/snapshot', bytes);
   await put('three');
   expect([await a.ask(), await b.ask(), await a.pass(), await c.ask()]).toEqual(['try 3', 'keep', 'run 3', 'try 3']);
+});
+
+/** Declares a service with two secrets. `lose` restores their versions 1, after all hosts have passed versions 2. */
+async function startWithTwoSecrets(secondMetadata: object = {}) {
+  const second = `shop/x-${serviceCount}`;
+  const putSecond = (key: string) => root.send('POST', `secret/data/${second}`, { data: { key } });
+  await root.write(`secret/metadata/${second}`, { max_versions: 20, ...secondMetadata });
+  await putSecond('one');
+  const service = await startService();
+  const hosts = [service.a, service.b, service.c, service.d];
+  await service.declare({ env: { A: `secret/${service.secret}`, B: `secret/${second}` } });
+  await team.write(`${service.path}/rollout`, { now: true });
+  await Promise.all(hosts.map((host) => host.ask()));
+  const { bytes } = await root.call('GET', 'sys/storage/raft/snapshot');
+  const lose = async (delayMs = 0): Promise<void> => {
+    await service.put('lost').then(() => putSecond('lost'));
+    for (const host of hosts) await host.ask().then(host.pass);
+    node.advance(delayMs);
+    await root.write('sys/storage/raft/snapshot', bytes);
+  };
+  const destroySecond = (version: number) => root.write(`secret/destroy/${second}`, { versions: [version] });
+  return { ...service, putSecond, destroySecond, lose };
+}
+
+test.each(['before', 'after'])(
+  "hosts keep a lost revision if the snapshot's version of one secret expires %s the restore",
+  async (order) => {
+    const { lose, a, b, c } = await startWithTwoSecrets({ delete_version_after: '2m' });
+    await lose(order === 'before' ? 121_000 : 0);
+    if (order === 'after') {
+      expect([await a.ask(), await a.fail(), await a.ask()]).toEqual(['try 1,1', 'keep', 'keep']);
+      node.advance(121_000);
+    }
+    expect([await a.ask(), await b.ask(), await c.ask()]).toEqual(['try 1,0', 'keep', 'keep']);
+  },
+);
+
+test('hosts keep a lost revision if a secret that the snapshot lacks is written again', async () => {
+  const { put, a, b } = await startService({ env: { A: `secret/shop/shop-${serviceCount + 1}`, B: 'secret/shop/w' } });
+  const { bytes } = await root.call('GET', 'sys/storage/raft/snapshot');
+  await root.write('secret/data/shop/w', { data: { key: 'lost' } });
+  await Promise.all([a.ask(), b.ask()]);
+  await put('lost');
+  for (const host of [a, b]) await host.ask().then(host.pass);
+  await root.write('sys/storage/raft/snapshot', bytes);
+  await root.write('secret/data/shop/w', { data: { key: 'one' } });
+  expect([await a.ask(), await b.ask()]).toEqual(['try 1,1', 'keep']);
+});
+
+test.each([1, 9])('a starting host gets a write that follows a restore and %i destructions', async (count) => {
+  const { put, putSecond, destroySecond, lose, a, b, c } = await startWithTwoSecrets();
+  await lose();
+  for (let version = 1; version <= count; version++) {
+    node.advance(reportIntervalMs);
+    await putSecond('new').then(() => destroySecond(version));
+    for (const host of [a, b]) expect(await host.ask()).toBe(`run 1,${version + 1}`);
+  }
+  await put('two');
+  const latest = count + 1;
+  expect(await c.restart()).toBe(`run 2,${latest}`);
+  expect([await a.ask(), await b.ask()]).toEqual([`try 2,${latest}`, `run 1,${latest}`]);
+});
+
+test('hosts keep their revisions however many writes starting hosts get after a restore', async () => {
+  const { putSecond, destroySecond, lose, a, b, c, d } = await startWithTwoSecrets();
+  await lose();
+  await putSecond('two');
+  expect([await a.ask(), await c.restart()]).toEqual(['try 1,2', 'run 1,2']);
+  for (let version = 3; version < 12; version++) {
+    node.advance(reportIntervalMs);
+    await putSecond('new').then(d.restart);
+  }
+  expect([await b.ask(), await c.ask()]).toEqual(['keep', 'keep']);
+  await destroySecond(2);
+  expect(await c.ask()).toBe('run 1,11');
+});
+
+test.each([
+  ['has restarted', 'c'],
+  ['had missed the change', 'd'],
+] as const)("a host that %s does not confirm the snapshot's halted revision", async (_, name) => {
+  const { put, a, b, c, [name]: host } = await loseChange();
+  expect([await a.ask(), await a.fail(), await a.ask()]).toEqual(['try 1', 'keep', 'keep']);
+  if (host === c) await c.restart();
+  expect(await host.ask()).toBe('run 1');
+  await put('two');
+  expect(await b.restart()).toBe('run 2');
+});
+
+test('a host that repeats what it got as a starting host after a restore confirms nothing', async () => {
+  const { put, b, c } = await loseChange();
+  expect([await c.restart(), await c.ask()]).toEqual(['run 1', 'run 1']);
+  await put('two');
+  expect(await b.restart()).toBe('run 2');
+});
+
+test('a host with a lost revision undoes the confirmation by a host that had missed the change', async () => {
+  const { put, a, b, d } = await loseChange();
+  expect([await d.ask(), await a.ask(), await d.ask()]).toEqual(['run 1', 'try 1', 'run 1']);
+  await put('two');
+  expect(await b.restart()).toBe('run 2');
+});
+
+test('after a restore that has lost nothing, the destruction of one secret delivers no halted change', async () => {
+  const { put, putSecond, destroySecond, a, b, c } = await startWithTwoSecrets();
+  await root.write('sys/storage/raft/snapshot', (await root.call('GET', 'sys/storage/raft/snapshot')).bytes);
+  expect(await a.ask()).toBe('run 1,1');
+  await put('bad').then(() => putSecond('two'));
+  expect([await a.ask(), await a.fail(), await a.ask()]).toEqual(['try 2,2', 'run 1,1', 'run 1,1']);
+  await destroySecond(1);
+  expect([await a.ask(), await b.ask(), await c.restart()]).toEqual(['run 1,2', 'run 1,2', 'run 1,2']);
+});
+
+test('a starting host gets a write that follows a restore, even if a later one is deleted', async () => {
+  const { secret, put, c } = await loseChange();
+  await put('two').then(() => put('mistake'));
+  await root.write(`secret/delete/${secret}`, { versions: [3] });
+  expect(await c.restart()).toBe('run 2');
 });

@@ -135,40 +135,40 @@ function isDeletedBefore(context: RolloutContext, secret: RevisionSecret, latest
 }
 
 /**
- * Returns `good` with each of its secrets that has been written since the last rollback at the latest version. A
+ * Returns `good` with each of its secrets that has been written since the last rollback at the last readable version. A
  * withdrawn secret is left to {@link replaceWithdrawn}.
  */
 export function withWritesSinceRollback(context: RolloutContext, good: Revision, newest: Revision): Revision {
   const secrets = good.secrets.map((secret) => {
     const latest = newest.secrets.find(({ path }) => path === secret.path);
-    if (latest === undefined || latest.writtenMs < context.runtime.rollback.timeMs) return secret;
-    return ['latest', 'withdrawn'].includes(classifySecret(context, secret)) ? secret : latest;
+    if (latest === undefined || ['latest', 'withdrawn'].includes(classifySecret(context, secret))) return secret;
+    const found = listVersions(context, latest.mount, latest.name).findLast((one) => one.isReadable);
+    if (found === undefined || found.version === secret.version) return secret;
+    const { version, writtenMs } = found;
+    return writtenMs < context.runtime.rollback.timeMs ? secret : { ...latest, version, writtenMs };
   });
   if (secrets.every((secret, at) => secret === good.secrets[at])) return good;
   return { ...good, id: computeDigest([good.id, secrets]), secrets, haltedHost: '', haltReason: '' };
 }
 
-/**
- * Lists the versions that hosts may have received without a record: those of `last`, and those that were the latest at
- * the last rollback. It omits a version whose deletion may predate the rollback, because hosts have then left it.
- */
-export function listUntriedVersions(
-  context: RolloutContext,
-  last: Revision,
-  newest: Revision,
-): readonly RevisionSecret[] {
-  const { rollback } = context.runtime;
-  const restored = newest.secrets.flatMap((secret) => {
-    const found = listVersions(context, secret.mount, secret.name).findLast((one) => one.writtenMs < rollback.timeMs);
+/** Lists the versions of the secrets of `newest` that were the latest at the last rollback. */
+export function listRestoredVersions(context: RolloutContext, newest: Revision): readonly RevisionSecret[] {
+  const { timeMs } = context.runtime.rollback;
+  return newest.secrets.flatMap((secret) => {
+    const found = listVersions(context, secret.mount, secret.name).findLast((one) => one.writtenMs < timeMs);
     return found === undefined ? [] : { ...secret, version: found.version, writtenMs: found.writtenMs };
   });
-  return [...last.secrets, ...restored].filter(({ mount, name, version }) => {
-    const catalog = findCatalog(context, mount);
-    if (catalog === undefined || version === 0) return false;
-    const state = context.runtime.state(MountId(mount));
-    if (catalog.isDeletedBeforeRollback?.(state, name, version, rollback) === true) return false;
-    return catalog.isDeletedBeforeLatest?.(state, name, version) !== true;
-  });
+}
+
+/** Reports whether a version's deletion was decided before the last rollback, or before its secret's latest write. */
+export function isDeletionOutdated(context: RolloutContext, { mount, name, version }: RevisionSecret): boolean {
+  const catalog = findCatalog(context, mount);
+  if (catalog === undefined) return false;
+  const state = context.runtime.state(MountId(mount));
+  return (
+    catalog.isDeletedBeforeRollback?.(state, name, version, context.runtime.rollback) === true ||
+    catalog.isDeletedBeforeLatest?.(state, name, version) === true
+  );
 }
 
 export function getApiPath(context: RolloutContext, { path, mount, name }: RevisionSecret): string {

@@ -7,8 +7,6 @@ import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { areRequestedCallsAllowed } from '../../../../apply/external-calls.ts';
 import {
   type Revision,
-  revisionCodec,
-  type RevisionSecret,
   type RolloutProgress,
   rolloutProgressCodec,
   type ServiceFact,
@@ -23,13 +21,23 @@ import { formatHost, isScaledIn, readHostState } from '../../hosts/read-hosts.ts
 import { getScanState } from '../../../../background/credential-scans.ts';
 import type { StoredService } from '../read-services.ts';
 import {
+  type Confirmation,
+  createLostEntry,
+  getConfirmation,
+  isOpen,
+  lostId,
+  withConfirmation,
+  withDeletions,
+  withVersions,
+} from './lost-entry.ts';
+import {
   buildNewestRevision,
   classifySecret,
   computeDigest,
   isDeliverable,
   isReadable,
   isWithdrawn,
-  listUntriedVersions,
+  listRestoredVersions,
   replaceWithdrawn,
   type RolloutContext,
   withCreationTimes,
@@ -49,12 +57,6 @@ const revisionsMax = 8;
  * Maximum rounds of slots for which events wake the hosts. In a longer rollout, they find free slots by revalidation.
  */
 const announcedRoundsMax = 10;
-/**
- * The ID of the entry that stands for all revisions that a rollback has lost. It has the versions that a lost revision
- * may share, and is withdrawn with them. It is marked as good for as long as the true last good revision may be a lost
- * one. Other IDs are hexadecimal.
- */
-const lostId = 'lost';
 
 /** Returns the hosts that take part. */
 type ListHosts = () => Promise<readonly Pick<EnrolledHost, 'group' | 'state'>[]>;
@@ -70,7 +72,8 @@ export interface Assignment {
  * The rollout of one service, during one request. The constructor derives what has happened since the last write:
  * timeouts, removed hosts and deleted versions. So no timer runs, and no other write needs to know of rollouts.
  *
- * Invariants: the last good revision is not withdrawn, and all slots belong to the last of `revisions`.
+ * Invariants: the last good revision is not withdrawn, and all slots belong to the last of `revisions`. That is never
+ * the lost entry (`lost-entry.ts`).
  */
 export class Rollout {
   readonly context: RolloutContext;
@@ -106,6 +109,7 @@ export class Rollout {
     if (!this.updating.some((host) => this.#isEnrolled(host))) this.#progress = { ...this.#progress, slots: [] };
     const good = this.#storedGood;
     if (good === undefined || good.deliveryJson === '' || isWithdrawn(context, good)) this.#replaceGood();
+    this.#updateLost((lost) => withDeletions(context, lost));
   }
 
   /** Whether a host has ever asked for an assignment. */
@@ -176,15 +180,18 @@ export class Rollout {
     if (isInTrial && request.result === 'passed') await this.#pass(group, listHosts);
     const isBusy = request.trial !== '' && request.result !== 'passed';
     const held = this.#findHeld(request.revision);
-    if (held?.id === this.#built.id && held.hasPassed && !this.isPaused) this.#confirmGood();
+    this.#updateLost((lost) => withConfirmation(lost, this.#judgeHeld(getConfirmation(lost), request.revision, held)));
     const needsTrial = held !== undefined && !isBusy && (held.id !== this.#built.id || !this.newest.hasPassed);
     if (needsTrial && this.#takeSlot(host, group)) return { revision: this.#last, isTrial: true };
     if (!isBusy) this.#release(host);
-    if (held?.id === lostId)
-      return { revision: { ...held, id: request.revision, secrets: [] }, isTrial: false, isLost: true };
-    if (held !== undefined) return { revision: held, isTrial: false };
-    this.#storeGood();
-    return { revision: request.revision === '' ? this.starting : this.#replacement, isTrial: false };
+    if (held?.id === lostId) {
+      this.#rememberUnpassed(this.#revisions.find(({ id }) => id === request.revision));
+      return { revision: { ...held, id: request.revision, version: 0, secrets: [] }, isTrial: false, isLost: true };
+    }
+    if (held === undefined) this.#storeGood();
+    const revision = held ?? (request.revision === '' ? this.starting : this.#replacement);
+    this.#rememberUnpassed(revision);
+    return { revision, isTrial: false };
   }
 
   /** Returns the facts that store what has changed. */
@@ -207,9 +214,14 @@ export class Rollout {
     return this.#revisions.findLast(({ id, isGood }) => isGood && id !== lostId);
   }
 
-  /** Whether no host has passed a trial, or shown that it runs the newest revision, since a rollback. */
+  get #lost(): Revision | undefined {
+    return this.#revisions.find(({ id }) => id === lostId);
+  }
+
+  /** Whether the true last good revision may be one that a rollback has lost. */
   get #mayHaveLostGood(): boolean {
-    return this.#revisions.some(({ id, isGood }) => isGood && id === lostId);
+    const lost = this.#lost;
+    return lost !== undefined && ['unknown', 'disputed'].includes(getConfirmation(lost));
   }
 
   /** The last good revision. A rollback can return a leaked value, so a later write takes precedence. */
@@ -236,8 +248,8 @@ export class Rollout {
   #addLostEntry(): void {
     if (this.#revisions.length === 0) this.#replaceGood();
     const good = this.#storedGood ?? this.#built;
-    const secrets = mergeVersions(good.secrets, listUntriedVersions(this.context, this.#last, this.#built));
-    const lost = { ...revisionCodec.initial, id: lostId, secrets, hasPassed: true, isGood: true };
+    const restored = listRestoredVersions(this.context, this.#built);
+    const lost = createLostEntry([...good.secrets, ...this.#last.secrets, ...restored]);
     this.#revisions = this.#revisions
       .filter(({ id }) => id !== lostId)
       .map((one) => (one === good ? one : { ...one, isGood: false }))
@@ -245,32 +257,48 @@ export class Rollout {
     this.#progress = rolloutProgressCodec.initial;
   }
 
-  #confirmGood(): void {
-    this.#revisions = this.#revisions.map((one) => (one.id === lostId ? { ...one, isGood: false } : one));
+  #updateLost(change: (lost: Revision) => Revision): void {
+    this.#revisions = this.#revisions.map((one) => (one.id === lostId ? change(one) : one));
   }
 
-  /** Stores the good revision before a host receives it. The one that it replaces then counts as lost. */
+  /** Returns the confirmation after a host has asked with the revision `id`, for which `#findHeld` found `held`. */
+  #judgeHeld(before: Confirmation, id: string, held: Revision | undefined): Confirmation {
+    if (before === 'matched') {
+      const isKnown = id === '' || id === this.#built.id || this.#revisions.some((one) => one.id === id);
+      return isKnown ? before : 'disputed';
+    }
+    if (before !== 'unknown') return before;
+    if (held === undefined || held.id === lostId) return 'disputed';
+    const isMatch = held.id === this.#built.id && held.hasPassed && held.haltedHost === '';
+    return isMatch && !this.isPaused ? 'matched' : before;
+  }
+
+  /** The list does not keep a revision without a pass, so a host that runs one will appear to have a lost one. */
+  #rememberUnpassed(revision: Revision | undefined): void {
+    if (revision?.hasPassed === false) this.#updateLost((lost) => withVersions(this.context, lost, revision));
+  }
+
+  /** Stores the good revision before a host receives it. */
   #storeGood(): void {
     const stored = this.#storedGood;
     const good = this.#good;
-    if (stored === undefined || good === undefined || good === stored) return;
-    if (stored === this.#last) this.#progress = rolloutProgressCodec.initial;
-    this.#revisions = this.#revisions.map((one) => {
-      if (one.id !== lostId) return one === stored ? good : one;
-      const kept = one.secrets.filter((secret) => classifySecret(this.context, secret) !== 'pruned');
-      return { ...one, secrets: mergeVersions(kept, stored.secrets) };
-    });
+    if (stored !== undefined && good !== undefined && good !== stored) this.#succeed(stored, good);
   }
 
   #replaceGood(): void {
     this.#storeGood();
     const good = this.#storedGood;
-    // The ID of a withdrawn revision may become unknown, and must then not count as lost.
-    this.#revisions = this.#revisions.filter(({ id }) => id !== lostId);
     const repaired = good && replaceWithdrawn(this.context, good, this.#built);
-    if (repaired === undefined) return this.#append({ ...this.#built, isGood: true, hasPassed: true });
+    if (good === undefined || repaired === undefined) this.#append({ ...this.#built, isGood: true, hasPassed: true });
+    else this.#succeed(good, repaired);
+  }
+
+  /** Makes `successor` the good revision. After a rollback, `good` stays in the list, so that it does not seem lost. */
+  #succeed(good: Revision, successor: Revision): void {
     if (good === this.#last) this.#progress = rolloutProgressCodec.initial;
-    this.#revisions = this.#revisions.map((one) => (one === good ? repaired : one));
+    const former = this.#lost === undefined ? [] : [{ ...good, isGood: false, deliveryJson: '' }];
+    this.#revisions = this.#revisions.flatMap((one) => (one === good ? [...former, successor] : one));
+    if (former.length > 0) this.#dropOldest();
   }
 
   /** Returns the revision with this ID, or else the lost entry, if a host may keep it. */
@@ -281,8 +309,8 @@ export class Rollout {
     if (known?.hasPassed === true) return known;
     // A rollback can also lose the passes of a known revision.
     if (known !== undefined && !this.#mayHaveLostGood) return undefined;
-    const lost = this.#revisions.find((one) => one.id === lostId);
-    return lost === undefined || isWithdrawn(this.context, lost) ? undefined : lost;
+    const lost = this.#lost;
+    return lost !== undefined && isOpen(lost) ? lost : undefined;
   }
 
   #takeSlot(host: string, group: string): boolean {
@@ -302,7 +330,8 @@ export class Rollout {
   /** Groups can run different programs, so a pass in one says little about another. */
   #hasFreeSlot(group: string): boolean {
     if (this.isPaused) return false;
-    const isFirstAfterRollback = this.#progress.passedCount === 0 && this.#revisions.some(({ id }) => id === lostId);
+    const lost = this.#lost;
+    const isFirstAfterRollback = this.#progress.passedCount === 0 && lost !== undefined && isOpen(lost);
     if (isFirstAfterRollback && this.#progress.slots.length > 0) return false;
     const passed = this.#progress.groups.find(({ name }) => name === group);
     const taken = this.#progress.slots.filter((slot) => slot.group === group).length;
@@ -335,7 +364,7 @@ export class Rollout {
     }
     if (this.#last.haltedHost !== '') return;
     this.#updateLast({ hasPassed: true, isGood: true });
-    this.#confirmGood();
+    this.#updateLost((lost) => withConfirmation(lost, 'passed'));
   }
 
   /** A revision that most hosts run stays good, so that one late host cannot bring back an old secret. */
@@ -355,11 +384,21 @@ export class Rollout {
   #append(revision: Revision): void {
     const good = this.#storedGood;
     const kept = this.#revisions
-      .filter((one) => one === good || (one.hasPassed && one.id !== revision.id))
-      .filter((one, at, all) => one === good || all.length - at <= revisionsMax - 2)
+      .filter((one) => one === good || one.id === lostId || (one.hasPassed && one.id !== revision.id))
       .map((one) => (one === good ? one : { ...one, deliveryJson: '' }));
     this.#revisions = [...kept, revision];
     this.#progress = rolloutProgressCodec.initial;
+    this.#dropOldest();
+  }
+
+  /** The lost entry stays while the good revision is in doubt, and then also stands for the later revisions that go. */
+  #dropOldest(): void {
+    const spared = [this.#storedGood, this.#mayHaveLostGood ? this.#lost : undefined];
+    const dropped = this.#revisions.slice(0, 1 - revisionsMax).filter((one) => !spared.includes(one));
+    const later = this.#revisions.slice(this.#revisions.findIndex(({ id }) => id === lostId));
+    this.#revisions = this.#revisions.filter((one) => !dropped.includes(one));
+    for (const one of dropped)
+      if (later.includes(one)) this.#updateLost((lost) => withVersions(this.context, lost, one));
   }
 
   /** Reports whether a host was scaled in during its trial. Before its group has a pass, the revision is suspect. */
@@ -381,8 +420,4 @@ export class Rollout {
       host !== undefined && this.#groups.includes(host.group) && readHostState(runtime, scope, host) === 'enrolled'
     );
   }
-}
-
-function mergeVersions(...lists: readonly (readonly RevisionSecret[])[]): readonly RevisionSecret[] {
-  return [...new Map(lists.flat().map((secret) => [computeDigest(secret), secret])).values()];
 }
