@@ -272,6 +272,42 @@ export const mutants: readonly MutantRow[] = [
     'rollout/lost-revision',
     ['/rollouts/rollout.ts', 'if (this.#isRolledBack) this.#addLostEntry();', ''],
   ],
+  [
+    'slot-in-pause',
+    'rollouts',
+    'rollout/paused-slot',
+    ['/rollouts/rollout.ts', 'if (this.isPaused) return false;', ''],
+  ],
+  [
+    'former-good-revision-forgotten',
+    'rollouts',
+    'rollout/untried-change',
+    ['/rollouts/rollout.ts', 'this.#lost === undefined ? [] :', 'true ? [] :'],
+  ],
+  [
+    'deletion-confirms-restored-revision',
+    'rollouts',
+    'rollout/outdated-start',
+    ['/rollouts/lost-entry.ts', 'hasPassed: false, secrets: []', '$&, isGood: false'],
+  ],
+  [
+    'lost-revision-keeps-deleted-version',
+    'rollouts',
+    'rollout/deleted-version',
+    ['/rollouts/lost-entry.ts', '!isDeletionOutdated(context, secret)', 'false'],
+  ],
+  [
+    'lost-revision-gets-no-slot',
+    'rollouts',
+    'rollout/convergence',
+    ['/rollouts/rollout.ts', 'held !== undefined && !isBusy', '$& && held.id !== lostId'],
+  ],
+  [
+    'pause-sweeps-expired-token',
+    'rollouts',
+    'rollout/paused-lease-ends',
+    ['/cleanup/sweep.ts', '= getPausedRollbackMs(runtime)', '= 0'],
+  ],
   ['dead-host-ready', 'rollouts', 'rollout/dead-host-ready', ['/hosts/read-hosts.ts', ' && !isSilent', '']],
   [
     'group-removal-stops-all',

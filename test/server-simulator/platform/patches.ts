@@ -40,6 +40,12 @@ patchSources([
     from: 'encodeFactVersionUpgrade(newestFactVersion)',
     to: 'encodeFactVersionUpgrade(globalThis.initialFactVersion ?? newestFactVersion)',
   },
+  // No plugin can run, so in workloads/rollouts.ts another mount makes a restore pause the cluster.
+  {
+    module: '/leases/restore-leases.ts',
+    from: '.mounts.some(({ id }) => ',
+    to: ".mounts.some(({ id, path }) => path === 'roll-paused/' || ",
+  },
   // Apply yields within ordinary entries, so that unfinished ones meet faults.
   { module: '/server/src/limits.ts', from: '20 * applyWorkPerMs', to: '200' },
   // A run is too short for the real interval, and evictions must occur during deliveries and faults.

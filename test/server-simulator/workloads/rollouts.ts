@@ -1,15 +1,17 @@
 // Invariants: the first host tries a revision alone, and later at most `max_parallel` do. A halted revision reaches no
 // further host, and no host keeps a deleted version. A write after a deletion has a trial, and adding or removing a
 // host group stops no other. A silent host is not ready. Hosts whose revision a restore has lost try the snapshot's
-// in turn. See docs/design/rollouts.md.
+// in turn. A pause marks no lease for the expiry of its token. `RolloutFleet` has the other invariants of rollbacks.
+// See docs/design/rollouts.md.
 import type { JsonObject } from '@lockstep/contract/json';
 import type { RolloutAssignment, RolloutRequest } from '@lockstep/reports/rollout-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { restoreAfter } from '../faults/rollbacks.ts';
 import { startChecks, startSequence } from '../model/oracle.ts';
-import { allowTeam, enableServiceMounts, enrollHost, mintSvid } from '../service-client.ts';
+import { RolloutFleet } from '../rollout-fleet.ts';
+import { allowTeam, enableCa, enableServiceMounts, enrollHost, mintSvid } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
-import { RequestFailure, requireOk, type World } from '../world.ts';
+import { ignoreFailure, minuteMs, RequestFailure, requireOk, type World } from '../world.ts';
 import type { ServiceStatus } from '@lockstep/reports/service-reports';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -36,13 +38,15 @@ interface Deployment {
 }
 
 export const workload: Workload = {
-  setUp: async (world) => {
+  setUp: async (world, choices) => {
     const { read, write } = world;
     await enableServiceMounts(world);
     await write('sys/mounts/roll-kv', { type: 'kv-v2' });
     await write('sys/policies/acl/roll', allowTeam('roll-kv/*'));
     await write('identity/group/name/roll', { policies: ['roll'] });
     await putSecret(world, 'shared', 1);
+    const fleet = new RolloutFleet(world, choices);
+    await fleet.setUp();
     let count = 0;
     const addName = (id: number): string => {
       if (++count > 8) throw new RequestFailure('enough services have run');
@@ -75,7 +79,13 @@ export const workload: Workload = {
         deleteAndWrite: async (random, id) => await deleteAndWrite(world, random, await start(random, id)),
         removeGroup: (random, id) => removeGroup(world, random, addName(id)),
       },
-      betweenRounds: { restore: (random, id) => loseChange(world, random, `roll-lost-${id}`) },
+      betweenRounds: {
+        restore: (random, id) => {
+          const restore = () => loseChange(world, random, fleet, `roll-lost-${id}`);
+          return random.chance(0.5) ? restore() : pauseRestores(world, fleet, restore);
+        },
+      },
+      check: () => fleet.checkConvergence(),
       finish: () => checkDeadHost(world, 'roll-dead'),
     };
   },
@@ -111,7 +121,7 @@ async function deleteAndWrite(world: World, random: SeededRandom, deployment: De
 }
 
 /** The hosts pass version 2 of a secret, and a restore returns to version 1. */
-async function loseChange(world: World, random: SeededRandom, name: string): Promise<void> {
+async function loseChange(world: World, random: SeededRandom, fleet: RolloutFleet, name: string): Promise<void> {
   const path = `sys/services/${name}/rollout`;
   await putSecret(world, name, 1);
   const definition = { owner: 'roll', runs_on: { hosts: name }, env: { A: `roll-kv/${name}` } };
@@ -126,6 +136,7 @@ async function loseChange(world: World, random: SeededRandom, name: string): Pro
   const hasStarted = random.chance(0.7);
   if (hasStarted) await start();
   await restoreAfter(world, random, async () => {
+    if (random.chance(0.8)) await fleet.change();
     if (!hasStarted) await start();
     await putSecret(world, name, 2);
     const first = revision;
@@ -143,6 +154,41 @@ async function loseChange(world: World, random: SeededRandom, name: string): Pro
   const keptCount = answers.filter(({ id }) => id === revision).length;
   if (isDestroyed) check(trialCount + keptCount === 0, 'withdrawn', name);
   else check(trialCount === 1 && keptCount === 1, 'lost-revision', name);
+}
+
+/** Makes the restores of `restore` pause the cluster. The token of a lease expires during the first pause. */
+async function pauseRestores(world: World, fleet: RolloutFleet, restore: () => Promise<void>): Promise<void> {
+  const { afterRollback, read, write, fail } = world;
+  // platform/patches.ts treats this mount as a plugin's.
+  const mount = 'roll-paused';
+  await enableCa(world, mount);
+  await write(`${mount}/roles/leased`, { allow_any_name: true, key_type: 'ec', generate_lease: true, ttl: '1h' });
+  await write(`sys/policies/acl/${mount}`, allowTeam(`${mount}/*`));
+  const { client_token: token } = (await write('auth/token/create', { policies: [mount], ttl: '1m' })).auth;
+  const { lease_id: leaseId } = await write(`${mount}/issue/leased`, { common_name: 'a' }, { token });
+  let hasExpired = false;
+  const expireToken = async (): Promise<void> => {
+    if (hasExpired || !(await world.lookUp(token)).ok) return;
+    hasExpired = true;
+    // The cleanup takes one round for the token, and one for its leases.
+    await world.settle(minuteMs);
+    await world.settle();
+    await world.settle();
+    if ((await world.lookUp(token)).ok) fail('rollout/paused-token-works');
+    type Found = { leases: readonly { revoking: boolean }[] };
+    const { leases } = (await read<Found>('sys/leases/search', { prefix: leaseId })).data;
+    if (leases[0]?.revoking !== false) fail('rollout/paused-lease-ends', leaseId);
+  };
+  const inPause = (): Promise<void> => expireToken().catch(ignoreFailure);
+  afterRollback.push(inPause);
+  fleet.isPaused = true;
+  try {
+    await restore();
+  } finally {
+    fleet.isPaused = false;
+    afterRollback.splice(afterRollback.indexOf(inPause), 1);
+    await world.remove(`sys/mounts/${mount}`);
+  }
 }
 
 async function removeGroup(world: World, random: SeededRandom, name: string): Promise<void> {
