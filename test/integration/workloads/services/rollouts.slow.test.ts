@@ -632,3 +632,12 @@ test('a starting host gets a write that follows a restore, even if a later one i
   await root.write(`secret/delete/${secret}`, { versions: [3] });
   expect(await c.restart()).toBe('run 2');
 });
+
+test('after a restore, a host leaves a version that was destroyed during its trial', async () => {
+  const { secret, put, a, c } = await loseChange();
+  await put('two');
+  expect([await c.restart(), await a.ask()]).toEqual(['run 2', 'try 2']);
+  await put('three');
+  await root.write(`secret/destroy/${secret}`, { versions: [2] });
+  expect([await c.ask(), await a.pass()]).toEqual(['run 3', 'run 3']);
+});

@@ -382,6 +382,8 @@ export class Rollout {
 
   /** Keeps the revisions that hosts may run. Only the last good one needs its delivery. */
   #append(revision: Revision): void {
+    // A host may still pass the revision whose slots end here.
+    if (this.#progress.slots.length > 0) this.#rememberUnpassed(this.#last);
     const good = this.#storedGood;
     const kept = this.#revisions
       .filter((one) => one === good || one.id === lostId || (one.hasPassed && one.id !== revision.id))
