@@ -9,6 +9,7 @@
 // - `deleted-version`: no host keeps a version that was deleted after the rollback.
 // - `convergence`: all hosts reach a good write once the cluster is resumed.
 import type { AssignedSecret, RolloutAssignment } from '@lockstep/reports/rollout-reports';
+import type { RolloutStatus } from '@lockstep/reports/rollout-status';
 import type { SeededRandom } from '../simulator/random.ts';
 import type { RequestOptions } from './client.ts';
 import { startChecks } from './model/oracle.ts';
@@ -158,7 +159,10 @@ export class RolloutFleet {
       const isDistrusted = evidence === 'none' || evidence === 'doubtful';
       const mayChange = excused.delete(replica) || unproven.has(replica) || ['restart', 'passed'].includes(action);
       check(mayChange || answer.id === before?.id, 'untried-change', detail);
-      if (answer.id !== before?.id && answer.is_waiting && !isDistrusted) unproven.add(replica);
+      if (answer.is_waiting) {
+        const { newest } = (await world.read<RolloutStatus>(rolloutPath)).data;
+        if (answer.id === newest.id || (answer.id !== before?.id && !isDistrusted)) unproven.add(replica);
+      }
       for (const held of listHeld(replica)) {
         const later = versions.filter(({ name, version }) => name === held.name && version > held.version);
         // The server does not know that a lost revision has a version which the restored state has superseded.
