@@ -641,3 +641,18 @@ test('after a restore, a host leaves a version that was destroyed during its tri
   await root.write(`secret/destroy/${secret}`, { versions: [2] });
   expect([await c.ask(), await a.pass()]).toEqual(['run 3', 'run 3']);
 });
+
+test('a host leaves a destroyed version that it got after the restore of a halted rollout', async () => {
+  const { secret, put, halt, a, c, d } = await startService();
+  await root.write(`secret/metadata/${secret}`, { max_versions: 20 });
+  await halt();
+  await root.write('sys/storage/raft/snapshot', (await root.call('GET', 'sys/storage/raft/snapshot')).bytes);
+  await put('leaked');
+  expect(await c.restart()).toBe('run 3');
+  for (let version = 4; version <= 12; version++) {
+    node.advance(reportIntervalMs);
+    await put('new').then(d.restart);
+  }
+  await root.write(`secret/destroy/${secret}`, { versions: [3] });
+  expect([await a.ask(), await c.ask()]).toEqual(['try 12', 'run 12']);
+});

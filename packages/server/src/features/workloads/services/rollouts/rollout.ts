@@ -297,7 +297,10 @@ export class Rollout {
   #succeed(good: Revision, successor: Revision): void {
     if (good === this.#last) this.#progress = rolloutProgressCodec.initial;
     const former = this.#lost === undefined ? [] : [{ ...good, isGood: false, deliveryJson: '' }];
-    this.#revisions = this.#revisions.flatMap((one) => (one === good ? [...former, successor] : one));
+    const at = this.#revisions.indexOf(good);
+    // The lost entry takes over only the versions of the revisions that follow it.
+    const lostAt = this.#revisions.findIndex(({ id }) => id === lostId);
+    this.#revisions = this.#revisions.toSpliced(Math.max(at, lostAt) + 1, 0, successor).toSpliced(at, 1, ...former);
     if (former.length > 0) this.#dropOldest();
   }
 
