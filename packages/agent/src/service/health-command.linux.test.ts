@@ -12,6 +12,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 // Each script prints a line once it has its children, and ends with its input.
 const scripts = {
   lockstep: 'sh -c "echo; exec cat"; exit',
+  init: `${process.execPath} "$@"; exit`,
   'alone.cjs': 'console.log(); process.stdin.resume();',
   'parent.cjs': "require('node:child_process').spawn('cat', { stdio: 'inherit' }); console.log();",
 };
@@ -28,7 +29,7 @@ async function check(line: string | undefined, command = [systemctl, 'is-active'
     onTestFinished(() => void main.stdin.end());
     await once(main.stdout, 'data');
   }
-  const script = `[ "$*" != 'show --property=MainPID orders' ] || echo MainPID=${main ? main.pid : 0}`;
+  const script = `[ $1 = is-active ] || { [ "$*" = 'show --property=MainPID orders' ] && echo MainPID=${main ? main.pid : 0}; }`;
   writeFileSync(systemctl, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   const workload = { name: 'orders', directory: folder };
   await runHealthCommand({ command, timeoutMs: 30_000 }, workload, new AbortController().signal);
@@ -36,7 +37,8 @@ async function check(line: string | undefined, command = [systemctl, 'is-active'
 
 it.each([
   ['lockstep run without its command', `node alone.cjs ${run}`],
-  ['lockstep run with other options', 'node alone.cjs run --restart --service=orders -- server'],
+  ['lockstep run with other options', 'node alone.cjs run --only-relays --service=orders -- server'],
+  ['a launcher whose lockstep run has no command', `/bin/sh ./init alone.cjs ${run}`],
   ['the launcher', `/bin/sh ./lockstep ${run}`],
 ])('fails an active unit whose main process is %s', async (_, line) => {
   await expect(check(line)).rejects.toThrow('the unit orders is active, but its program is not running');
@@ -44,7 +46,9 @@ it.each([
 
 it.each([
   ['lockstep run with its command', `node parent.cjs ${run}`],
+  ['a launcher whose lockstep run has its command', `/bin/sh ./init parent.cjs ${run}`],
   ['the program', 'node alone.cjs'],
+  ['a program with similar arguments', 'node alone.cjs run --service orders'],
   ['the client of a container', `./docker alone.cjs ${run}`],
   ['unknown', undefined],
 ])('passes an active unit whose main process is %s', async (_, line) => {
@@ -55,4 +59,8 @@ it("finds the unit in a shell's script, and adds nothing to another command", as
   const line = `node alone.cjs ${run}`;
   await expect(check(line, ['sh', '-c', `true && ${systemctl} is-active -q orders`])).rejects.toThrow('not running');
   await expect(check(line, ['true'])).resolves.toBeUndefined();
+});
+
+it('passes a command whose unit systemctl cannot show', async () => {
+  await expect(check(undefined, [systemctl, 'is-active', 'worker@*'])).resolves.toBeUndefined();
 });

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { basename } from 'node:path';
 import { promisify } from 'node:util';
-import { hasChild, readCommandLine } from '@lockstep/platform/process-table';
+import { hasChild, listDescendants, readCommandLine } from '@lockstep/platform/process-table';
 import type { HealthSpec, WorkloadOptions } from '../workload/options.ts';
 import { runReloadCommand, searchPath } from '../workload/reload-command.ts';
 
@@ -10,8 +10,8 @@ const isActivePattern = /(?<![\w./-])([\w./-]*systemctl) (?:-\S+ )*is-active (?:
 
 /**
  * Runs a service's health command once. If that tests a unit with `systemctl is-active`, the unit's program must run
- * too: a unit whose main process is `lockstep run` is already active while that obtains its accounts, and still active
- * while it revokes them.
+ * too: a unit whose main process is `lockstep run --only-relays` is already active while that obtains its accounts, and
+ * still active while it revokes them.
  *
  * @throws With the reason why the program is not healthy.
  */
@@ -24,30 +24,26 @@ export async function runHealthCommand(
   const [, systemctl, unit] = isActivePattern.exec(command.join(' ')) ?? [];
   if (systemctl === undefined || unit === undefined) return;
   const options = { cwd: '/', env: { PATH: searchPath }, signal, timeout: timeoutMs, killSignal: 'SIGKILL' } as const;
-  const { stdout } = await promisify(execFile)(systemctl, ['show', '--property=MainPID', unit], options).catch(
-    (cause: unknown) => {
-      throw new Error(`systemctl show did not report the main process of ${unit}`, { cause });
-    },
-  );
+  // The pattern can find what is no unit of this host, such as a template. The command's success then stands.
+  const shown = await promisify(execFile)(systemctl, ['show', '--property=MainPID', unit], options).catch(() => {
+    signal.throwIfAborted();
+  });
   // The ID is 0 or absent if the unit has no main process.
-  const pid = Number(/^MainPID=(\d+)$/m.exec(stdout)?.[1] ?? 0);
-  if (pid > 0 && !isProgramRunning(pid, workload.name))
-    throw new Error(`the unit ${unit} is active, but its program is not running`);
+  const pid = Number(/^MainPID=(\d+)$/m.exec(shown?.stdout ?? '')?.[1] ?? 0);
+  if (pid > 0 && !isProgramRunning(pid)) throw new Error(`the unit ${unit} is active, but its program is not running`);
 }
 
 /** Returns whether a unit's main process is the program itself, or a `lockstep run` whose command runs. */
-function isProgramRunning(mainPid: number, service: string): boolean {
-  const commandLine = readCommandLine(mainPid);
-  // /proc can hide the processes of other users from an agent that is not root.
-  if (commandLine === undefined) return true;
-  const [program, script = ''] = commandLine.map((word) => basename(word));
-  if (program === undefined) return false;
+function isProgramRunning(mainPid: number): boolean {
+  if (runsRelays(mainPid, 'node')) return hasChild(mainPid);
+  if (!runsRelays(mainPid, 'sh')) return true;
+  // The launcher has other children before it executes Node.js. As a namespace's first process, it stays the parent.
+  return listDescendants([mainPid], 'linux').some(({ pid }) => runsRelays(pid, 'node') && hasChild(pid));
+}
+
+/** A program such as `docker` can have the same option, and no child. /proc can hide the processes of other users. */
+function runsRelays(pid: number, program: 'node' | 'sh'): boolean {
+  const [path = '', ...args] = readCommandLine(pid) ?? [];
   // The unit of `add-service` first starts a shell, which has the words in one argument.
-  const words = commandLine.flatMap((word) => word.split(/[ =]/));
-  const hasService = words.some((word, at) => /^--?service$/.test(word) && words[at + 1] === service);
-  // A program such as `docker` can have the same arguments, and no child.
-  if (!['node', 'sh'].includes(program) || !words.includes('run') || !hasService) return true;
-  // The launcher has children of its own before it executes Node.js.
-  const isLauncher = program === 'sh' && script === 'lockstep';
-  return !isLauncher && hasChild(mainPid);
+  return basename(path) === program && args.some((arg) => arg.split(' ').includes('--only-relays'));
 }
