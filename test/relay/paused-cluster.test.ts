@@ -66,7 +66,9 @@ async function restoreUnderRelay({ hasLease = false, fault }: { readonly hasLeas
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => server.close().closeAllConnections());
   const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const relay = await startRelay(old, path, { login, address, checkIntervalMs: 200 });
+  const clock = { aheadMs: 0 };
+  const now = (): number => Date.now() + clock.aheadMs;
+  const relay = await startRelay(old, path, { login, address, checkIntervalMs: 200, now });
   onTestFinished(() => relay[Symbol.asyncDispose]());
   const session = await openSession(relay.url);
 
@@ -81,7 +83,7 @@ async function restoreUnderRelay({ hasLease = false, fault }: { readonly hasLeas
     await waitUntil(() => proxy.checks >= checks || relay.relay.status().accounts.length === 0);
     await expect(session.client.query('SELECT 1')).resolves.toMatchObject({ rowCount: 1 });
   };
-  return { node, path, login, proxy, session, expectOpenSession };
+  return { node, path, login, proxy, clock, session, expectOpenSession };
 }
 
 test('keeps an account whose token is refused until its lease is revoked', async () => {
@@ -126,5 +128,14 @@ test('keeps its account while its logins fail, and closes it when its credential
   // An agent can deny a JWT-SVID, so that no login is sent.
   const denial = new RequestError({ kind: 'refused', code: 'denied', message: 'permission denied' });
   Object.assign(login, { secretId: () => Promise.reject(denial) });
+  await session.lost;
+});
+
+test('closes its account if its token is refused, and it cannot log in for most of a minute', async () => {
+  const { login, clock, session, expectOpenSession } = await restoreUnderRelay({});
+  await expectOpenSession();
+  Object.assign(login, { secretId: () => Promise.reject(new Error('the agent is stopped')) });
+  await expectOpenSession();
+  clock.aheadMs = 45_000;
   await session.lost;
 });

@@ -81,6 +81,7 @@ export interface TestRelayOptions {
   readonly checkIntervalMs?: number;
   /** Replaces the node's address, as a proxy does. */
   readonly address?: string;
+  readonly now?: () => number;
 }
 
 export interface TestRelay extends AsyncDisposable {
@@ -94,14 +95,14 @@ export interface TestRelay extends AsyncDisposable {
 }
 
 export async function startRelay(node: TestNode, path: string, options: TestRelayOptions = {}): Promise<TestRelay> {
-  const { login, token = node.rootToken, checkIntervalMs, address = node.http } = options;
+  const { login, token = node.rootToken, checkIntervalMs, address = node.http, now = Date.now } = options;
   const connection = { addresses: [address], attemptsMax: 2, ...(login === undefined && { token }) };
   const client = openHttpClient(connection);
   const logged: string[] = [];
   const log = (message: string): number => logged.push(message);
   const { promise: ended, resolve: onEnd } = Promise.withResolvers<string>();
   const onError = ({ message }: Error): number => log(message);
-  const context = { client, connection, login, checkIntervalMs, now: Date.now, log, onError, onEnd };
+  const context = { client, connection, login, checkIntervalMs, now, log, onError, onEnd };
   const relay = await Relay.start(context, { path, port: 0, password: Secret.fromText(relayPassword) }).catch(
     (error: unknown) => {
       client.close();

@@ -6,6 +6,8 @@ export const roundingMsMax = 2_000;
 export const accountCheckIntervalMsDefault = 60_000;
 /** The same interval for an account that is kept without its lease. */
 export const keptAccountCheckIntervalMs = 10_000;
+/** Time for which such an account stays in use if its token is refused, and no new token can look up its lease. */
+export const unverifiedAccountMsMax = 40_000;
 /** Time for which an account whose lease has ended stays in use while the relay asks for another. */
 export const replacementWaitMsMax = 10_000;
 /** Minimum interval between the requests to the cluster that clients cause. */

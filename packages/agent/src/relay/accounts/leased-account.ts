@@ -8,6 +8,7 @@ import {
   keptAccountCheckIntervalMs,
   replacementLifetimeFraction,
   replacementWaitMsMax,
+  unverifiedAccountMsMax,
 } from '../limits.ts';
 import { Account } from './account.ts';
 import { isDenial } from './account-source.ts';
@@ -52,6 +53,8 @@ export class LeasedAccount {
   #isReplaced = false;
   #isRevoked = false;
   #hasLostLease = false;
+  /** The start of the first of the consecutive checks that could not look up the lease with a new token. */
+  #unverifiedSinceMs: number | undefined;
 
   constructor(context: RelayContext, options: LeasedAccountOptions) {
     const { now, onError } = context;
@@ -145,9 +148,15 @@ export class LeasedAccount {
     if (state.kind === 'ended') return true;
     // The token was lost, has expired in the snapshot, or was revoked. Only a revocation marks its lease, and a later
     // check finds a mark that this one misses.
+    const { now } = this.#context;
+    this.#unverifiedSinceMs ??= now();
     const lookup = this.#lookUpWithNewToken().catch(() => undefined);
     const found = await waitAtMost(lookup, replacementWaitMsMax);
-    return !(found?.kind === 'ended' && found.isRevoking);
+    // A stopped agent gives no new token, which must not hide a revocation or a containment.
+    if (found?.kind !== 'ended' && found?.kind !== 'valid')
+      return now() - this.#unverifiedSinceMs < unverifiedAccountMsMax;
+    this.#unverifiedSinceMs = undefined;
+    return found.kind === 'valid' || !found.isRevoking;
   }
 
   async #lookUpWithNewToken(): Promise<LeaseState> {
