@@ -653,6 +653,7 @@ test('a host leaves a destroyed version that it got after the restore of a halte
     node.advance(reportIntervalMs);
     await put('new').then(d.restart);
   }
+  expect([await a.ask(), await c.ask()]).toEqual(['try 12', 'keep']);
   await root.write(`secret/destroy/${secret}`, { versions: [3] });
-  expect([await a.ask(), await c.ask()]).toEqual(['try 12', 'run 12']);
+  expect(await c.ask()).toBe('run 12');
 });
