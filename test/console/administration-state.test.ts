@@ -310,3 +310,63 @@ browserTest('asks for no key share where the seal takes none', async ({ page }) 
     await node.close();
   }
 });
+
+for (const isAway of [false, true])
+  browserTest(
+    `saves no input to another entity that took the name${isAway ? ' meanwhile' : ''}`,
+    async ({ page, node }) => {
+      const name = `sam-${isAway}`;
+      const path = `identity/entity/name/${name}`;
+      const { id } = await node.data('POST', path, {});
+      await open(page, `#/identity/entity%2Fname/${name}`);
+      await page.getByLabel('Metadata', { exact: true }).fill('team=shop');
+      if (isAway) await open(page, '#/tools');
+      await node.data('POST', `identity/entity/id/${String(id)}`, { name: `${name}-smith` });
+      await node.data('POST', path, {});
+      if (isAway) await findButton(page, 'Return to unfinished input').click();
+      for (let attempt = 0; attempt < 2; attempt++) {
+        const refused = page.waitForResponse((response) => response.status() === 412);
+        await findButton(page, 'Save').click();
+        await refused;
+        await page.getByRole('alert').getByText('another object now has this name').waitFor();
+      }
+      expect((await node.data('GET', path))['metadata'] ?? {}).toEqual({});
+    },
+  );
+
+browserTest('lets the user copy the input for a policy that someone has deleted', async ({ page, node }) => {
+  const rules = 'path "kv2/*" { capabilities = ["list"] }';
+  await node.data('POST', 'sys/policies/acl/ops', { policy: '# none' });
+  await open(page, '#/access/policy/ops');
+  await page.getByLabel("The policy's rules").fill(rules);
+  await open(page, '#/tools');
+  await node.data('DELETE', 'sys/policies/acl/ops');
+  await findButton(page, 'Return to unfinished input').click();
+  await page.getByText('Could not find this policy').waitFor();
+  await findButton(page, 'Copy unfinished input').click();
+  await findButton(page, 'Copied').waitFor();
+  expect(await page.evaluate('navigator.clipboard.readText()')).toBe(rules);
+});
+
+browserTest('lists and tunes an auth method that the user may manage, but not use', async ({ page, node }) => {
+  const policy = 'path "sys/auth*" { capabilities = ["create", "read", "update", "delete", "sudo"] }';
+  await node.data('POST', 'sys/policies/acl/methods', { policy });
+  const { body } = await node.call('POST', 'auth/token/create', { body: { policies: ['methods'] } });
+  await logOut(page);
+  await logIn(page, String(getAt(body, 'auth.client_token')));
+  await open(page, '#/access');
+  await page.getByRole('link', { name: /^approle\// }).click();
+  await page.getByText('your policies allow nothing under auth/approle/').waitFor();
+  await page.getByLabel('Description').fill('machines');
+  await findButton(page, 'Save').click();
+  await page.getByText('The settings are saved.').waitFor();
+  expect(await node.data('GET', 'sys/auth/approle/tune')).toMatchObject({ description: 'machines' });
+});
+
+browserTest("names a group's members before it deletes the group", async ({ page, node }) => {
+  const { id } = await node.data('POST', 'identity/entity/name/grace', {});
+  await node.data('POST', 'identity/group/name/crew', { member_entity_ids: [id] });
+  await open(page, '#/identity/group%2Fname/crew');
+  await findButton(page, 'Delete').click();
+  await page.getByRole('dialog').getByText('grace').waitFor();
+});

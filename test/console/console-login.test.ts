@@ -72,7 +72,11 @@ browserTest('unseals with valid key shares and rejects a malformed share', async
   await submit.click();
   await page.getByText('1 of 2').waitFor();
   await share.fill(String(shares[1]));
+  const poll = Promise.withResolvers<void>();
+  await page.route('**/v1/sys/seal-status', (route) => poll.promise.then(() => route.continue()));
   await submit.click();
+  await page.getByText('This node is unsealed').waitFor();
+  poll.resolve();
   await page.getByRole('heading', { name: /^Log in to/ }).waitFor();
 });
 

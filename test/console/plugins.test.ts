@@ -90,6 +90,14 @@ test('logs in through a listed plugin', async () => {
   await page.getByText('staff-ann').waitFor();
 });
 
+test("says that it cannot change the password of a plugin's login", async () => {
+  await page.getByRole('link', { name: 'Change password' }).click();
+  await page.getByLabel('Current password').fill('hunter2');
+  for (const input of await page.locator('[autocomplete=new-password]').all()) await input.fill('a made-up password');
+  await click('Change password');
+  await page.getByRole('alert').getByText('managed elsewhere').waitFor();
+});
+
 test('logs in with a GitHub token', async ({ onTestFinished }) => {
   const github = await startGithubApi();
   onTestFinished(github.close);

@@ -1,7 +1,8 @@
 import { formatSeconds, isEmptyValue } from '../forms/draft.ts';
 import { type FormSchema, readRouteForm } from '../forms/schema.ts';
 import { asObject, asObjectArray, asString, type JsonObject } from './fields.ts';
-import { type ApiResponse, encodePath, type Requester } from './request.ts';
+import { type ApiResponse, encodePath, hasStatus, type Requester } from './request.ts';
+import type { Permissions } from './permissions.ts';
 
 export type MountClass = 'secret' | 'auth';
 
@@ -24,7 +25,27 @@ export async function listMounts(
   signal?: AbortSignal,
 ): Promise<readonly Mount[]> {
   const { data } = await request('sys/internal/ui/mounts', { signal });
-  return Object.entries(asObject(data[mountClass]))
+  return parseMounts(asObject(data[mountClass]), mountClass);
+}
+
+/** Lists all mounts if the token may, and otherwise those that it can access. It may manage one that it cannot use. */
+export async function listManagedMounts(
+  { request, permissions }: { readonly request: Requester; readonly permissions: Permissions },
+  mountClass: MountClass,
+  signal?: AbortSignal,
+): Promise<{ readonly mounts: readonly Mount[]; readonly isComplete: boolean }> {
+  const path = mountClass === 'auth' ? 'sys/auth' : 'sys/mounts';
+  try {
+    if (permissions.can(path, 'read'))
+      return { mounts: parseMounts((await request(path, { signal })).data, mountClass), isComplete: true };
+  } catch (error) {
+    if (!hasStatus(error, 403)) throw error;
+  }
+  return { mounts: await listMounts(request, mountClass, signal), isComplete: false };
+}
+
+function parseMounts(byPath: JsonObject, mountClass: MountClass): readonly Mount[] {
+  return Object.entries(byPath)
     .map(([path, info]) => parseMount(`${mountClass === 'auth' ? 'auth/' : ''}${path.slice(0, -1)}`, asObject(info)))
     .filter(({ path }) => !['sys', 'identity', 'cubbyhole'].includes(path))
     .sort((a, b) => a.path.localeCompare(b.path));

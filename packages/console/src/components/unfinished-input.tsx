@@ -1,13 +1,15 @@
+import { isJsonObject } from '@lockstep/contract/json';
 import type { JSX } from 'preact';
 import { useContext, useState } from 'preact/hooks';
 import { useSession } from '../api/session.ts';
 import { DraftContext } from '../forms/use-draft.ts';
 import { parseHashRoute, reloadPage, selectNamespace } from '../router.ts';
 import { ConfirmButton } from './confirm-button.tsx';
+import { CopyButton } from './masked-value.tsx';
 
 /**
- * Leads to the oldest unsaved input on another page, or discards it. The input can still be discarded after the return,
- * because its page may no longer show the form, as when temporary access has ended.
+ * Leads to the oldest unsaved input on another page, or discards it. After the return, the input can be copied or
+ * discarded, because its page may no longer show the form, as when its object was deleted or temporary access has ended.
  */
 export function UnfinishedInput(): JSX.Element | null {
   const { drafts, notify } = useContext(DraftContext);
@@ -32,6 +34,7 @@ export function UnfinishedInput(): JSX.Element | null {
   };
   return (
     <>
+      {id === returnedId ? <CopyButton label="Copy unfinished input" text={formatInput(draft.value)} /> : null}
       {elsewhere === undefined ? null : (
         <button type="button" class="quiet" onClick={openPage}>
           Return to unfinished input
@@ -43,4 +46,11 @@ export function UnfinishedInput(): JSX.Element | null {
       </ConfirmButton>
     </>
   );
+}
+
+/** Returns what the user has entered, without the stored object that `useEdit` keeps beside it. */
+function formatInput(value: unknown): string {
+  const input = isJsonObject(value) && 'input' in value ? value['input'] : value;
+  if (isJsonObject(input) && typeof input['text'] === 'string') return input['text'];
+  return JSON.stringify(input, undefined, 2);
 }

@@ -77,7 +77,7 @@ function describeField({ field, input, storedSecret }: FieldControlProps): strin
   const notes = [
     description === formatLabel(field.name) ? '' : description,
     field.type === 'list' && typeof input === 'string' ? 'Separate values with commas' : '',
-    field.type === 'map' ? 'One key=value on each line' : '',
+    field.type === 'map' ? 'One key=value on each line, or a JSON object' : '',
     field.type === 'object' ? 'A JSON object' : '',
     storedSecret === 'kept' ? 'Leave empty to keep the stored value' : '',
     storedSecret === 'lost' ? 'The stored value cannot be read, so enter it again to keep it' : '',

@@ -92,6 +92,8 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
     keepNewer: savedMessage === undefined ? undefined : keepNewer,
     toInput: (): FormInput => ({ name: nameField?.value ?? '', choice: '', draft: presets, typed: {} }),
     merge: (base, input, latest) => {
+      if (typeof base['id'] === 'string' && base['id'] !== latest['id'])
+        throw new Error('Not saved: another object now has this name. The one that you edited was renamed or deleted.');
       const merged = mergeDraft(form, base, input.draft, latest);
       return { ...merged, input: { ...input, draft: merged.input } };
     },

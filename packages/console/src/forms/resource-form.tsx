@@ -46,7 +46,7 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
   const getName = (values: FormValues): string => (asksForName ? values.name : resource.name);
   const declare = (values: SubmittedValues): ClusterFileEntry | undefined =>
     declareResource({ type, name: getName(values) || 'NAME' }, values.stored, values.changes);
-  const question = `Save ${resource.name || `this ${type.noun}`}?`;
+  const question = `Save ${asString(seen?.value['name']) || resource.name || `this ${type.noun}`}?`;
   const confirmOneWayFlags = async (stored: JsonObject, changes: JsonObject): Promise<void> => {
     const listChanged = (isOn: boolean): string =>
       type.createForm.fields

@@ -258,7 +258,7 @@ function parseFieldType(schema: JsonObject): FieldType {
 }
 
 const acronyms =
-  /\b(acme|aia|api|arn|aws|ca|cel|cidr|cn|crl|csr|dn|dns|eab|iam|id|ip|jwks|jwt|mfa|ocsp|oid|oidc|ou|pem|pss|qr|san|sts|tls|totp|ttl|uri|url)(s?)\b/g;
+  /\b(acme|aia|api|arn|aws|ca|cel|cidr|cn|crl|csr|dns|dn|eab|iam|id|ip|jwks|jwt|mfa|ocsp|oid|oidc|ou|pem|pss|qr|san|sts|tls|totp|ttl|uri|url)(s?)\b/g;
 
 /** Converts a field name or a path to words: `allowed_uri_sans` becomes `allowed URI SANs`. */
 function toWords(name: string): string {

@@ -63,7 +63,8 @@ async function fetchPage(session: Session, query: URLSearchParams, after: string
 /** Replaces a date with its local midnight, because the rows show local time and the server reads a date as UTC. */
 function resolveLocalDate(text: string): string {
   const ms = /^\d{4}-\d\d-\d\d$/.test(text) ? Date.parse(`${text}T00:00`) : Number.NaN;
-  return Number.isNaN(ms) ? text : new Date(ms).toISOString();
+  // The server refuses a day that the month lacks.
+  return new Date(ms).getDate() === Number(text.slice(8)) ? new Date(ms).toISOString() : text;
 }
 
 /** Page for searching the audit logs of all nodes. */

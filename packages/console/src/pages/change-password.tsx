@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { JsonObject } from '../api/fields.ts';
 import { completeLogin, findPasswordPath, usesCookie } from '../api/login.ts';
-import { callApi } from '../api/request.ts';
+import { callApi, hasStatus } from '../api/request.ts';
 import { useSession } from '../api/session.ts';
 import { ActionForm, TextField } from '../components/forms.tsx';
 import { NewPasswordFields, readNewPassword } from '../components/new-password.tsx';
@@ -23,6 +23,12 @@ export function ChangePasswordPage(): JSX.Element {
       method: 'POST',
       precondition: { exempt: 'login' },
       body,
+    }).catch((cause: unknown) => {
+      if (!hasStatus(cause, 404)) throw cause;
+      throw new Error(
+        "Nothing was changed. Your login's auth method is not userpass, so its passwords are managed elsewhere.",
+        { cause },
+      );
     });
     const required = response.auth?.['mfa_requirement'];
     if (isJsonObject(required)) return setRequirement(required);

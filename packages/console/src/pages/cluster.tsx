@@ -59,7 +59,7 @@ function FailureTolerance({ quorum }: { readonly quorum: JsonObject }): JSX.Elem
       ? `${left} more ${left === 1 ? 'node' : 'nodes'} can fail without loss of quorum.`
       : voters === 1
         ? 'A cluster with one voter cannot tolerate a failure.'
-        : 'Another failure would lose quorum. Recover any unhealthy nodes first.';
+        : `Another failure would lose quorum. ${reachable < voters ? 'Recover the unreachable voters first' : 'Add a voter'}.`;
   return (
     <p class={left > 0 ? 'verdict yes' : 'verdict no'}>
       {reachable} of {voters} voters are reachable. {message}

@@ -139,7 +139,15 @@ export function PolicyEditor({ name, seen, proposal }: PolicyEditorProps): JSX.E
     };
     const change: ProposedChange = { operation: 'write', path, fields };
     // A new policy can deny callers whose tokens already have its name.
-    if (canReadReport(permissions, 'impact') && (name !== '' || (await mayDeny(request, change))))
+    const mayDenyAsNew = async (): Promise<boolean> => {
+      // The creation of an existing policy is refused, so it has no impact.
+      const exists = await request(encodePath(path)).then(
+        () => true,
+        () => false,
+      );
+      return !exists && (await mayDeny(request, change));
+    };
+    if (canReadReport(permissions, 'impact') && (name !== '' || (await mayDenyAsNew())))
       await confirmImpact({ question: `Save ${name || 'this policy'}?`, change, isDangerous: false });
     await request(encodePath(path), { method: 'POST', precondition: name === '' ? 'create' : state, body: fields });
     navigate(buildLink('access'));

@@ -10,11 +10,12 @@ import { ErrorMessage } from '../components/notices.tsx';
 export function UnsealPage({ status }: { readonly status: JsonObject }): JSX.Element {
   const [errorMessage, setErrorMessage] = useState('');
   // The response to a share is newer than `status` only until the next poll.
-  const [submitted, setSubmitted] = useState<{ readonly after: JsonObject; readonly progress: number }>();
+  const [submitted, setSubmitted] = useState<{ readonly after: JsonObject; readonly response: JsonObject }>();
   if (status['initialized'] !== true) return <NotInitialised />;
   const needed = asNumber(status['t']);
   if (needed === 0) return <SealedWithoutShares sealType={asString(status['type'])} />;
-  const given = submitted?.after === status ? submitted.progress : asNumber(status['progress']);
+  const latest = submitted?.after === status ? submitted.response : status;
+  if (latest['sealed'] === false) return <p class="connecting">This node is unsealed. Connecting …</p>;
 
   const submitShare = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
@@ -27,7 +28,7 @@ export function UnsealPage({ status }: { readonly status: JsonObject }): JSX.Ele
         precondition: { exempt: 'operation' },
         body: { key: asString(new FormData(form).get('key')).trim() },
       });
-      setSubmitted({ after: status, progress: asNumber(data['progress']) });
+      setSubmitted({ after: status, response: data });
       form.reset();
     } catch (error) {
       setErrorMessage(toApiError(error).message);
@@ -40,7 +41,7 @@ export function UnsealPage({ status }: { readonly status: JsonObject }): JSX.Ele
       <p>
         It cannot decrypt its data until {needed} key shares are submitted. Other nodes may still be serving requests.
       </p>
-      <Shares given={given} needed={needed} />
+      <Shares given={asNumber(latest['progress'])} needed={needed} />
       <form onSubmit={(event) => void submitShare(event)} autocomplete="off">
         <TextField name="key" label="Key share" type="password" autoFocus required />
         <ErrorMessage text={errorMessage} />

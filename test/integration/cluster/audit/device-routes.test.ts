@@ -83,6 +83,7 @@ describe('sys/audit-query', () => {
 
   test.each([
     ['since=yesterday', /since must be like 2026-03-01/],
+    ['since=2027-02-31', /since must be like 2026-03-01/],
     ['after=x', /after must be the value of next from an earlier page/],
     ['node=none', /node must be the name or id of a member/],
     ['limit=201', /limit must be from 1 to 200/],

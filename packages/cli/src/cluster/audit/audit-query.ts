@@ -1,7 +1,7 @@
 import type { AuditQuery } from '@lockstep/audit/query-trail';
 import { type AuditGap, describeAuditGap } from '@lockstep/audit/search-gaps';
 import type { Command } from 'commander';
-import { tryParseDuration } from '@lockstep/contract/duration';
+import { queryTimeRule, tryParseQueryTime } from '@lockstep/audit/query-time';
 import { getStringArrayField, isJsonObject, type JsonObject } from '@lockstep/contract/json';
 import type { ApiClient } from '../../connection/api.ts';
 import { command, type SessionFactory } from '../../program/command.ts';
@@ -260,12 +260,8 @@ function buildQuery(options: QueryOptions): AuditQuery {
 
 function parseTimeOption(option: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
-  const ago = tryParseDuration(text);
-  if (ago !== undefined && ago >= 0) return Date.now() - ago * 1000;
-  const isTimestamp = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/.test(text);
-  const ms = isTimestamp ? Date.parse(text) : Number.NaN;
-  if (Number.isNaN(ms))
-    throw createLocalError(`${option} must be like 2026-03-01, 2026-03-01T12:00:00Z or 24h, not "${text}"`);
+  const ms = tryParseQueryTime(text, Date.now());
+  if (ms === undefined) throw createLocalError(`${option} ${queryTimeRule}, not "${text}"`);
   return ms;
 }
 

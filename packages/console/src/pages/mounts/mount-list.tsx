@@ -4,7 +4,7 @@ import {
   addPluginTypes,
   buildEnableBody,
   enableMount,
-  listMounts,
+  listManagedMounts,
   type MountClass,
   readMountForm,
   trimSlashes,
@@ -33,13 +33,12 @@ export function getMountListLink(mountClass: MountClass): Link {
 }
 
 export function MountList({ mountClass }: { readonly mountClass: MountClass }): JSX.Element {
-  const { request, permissions } = useSession();
-  const isComplete = permissions.can(mountClass === 'auth' ? 'sys/auth' : 'sys/mounts', 'read');
-  const [mounts] = useQuery(mountClass, (signal) => listMounts(request, mountClass, signal));
+  const session = useSession();
+  const [mounts] = useQuery(mountClass, (signal) => listManagedMounts(session, mountClass, signal));
   const resource = mountClass === 'auth' ? 'auth methods' : 'secrets engines';
   return (
     <QueryResult query={mounts} resource={resource}>
-      {(found) =>
+      {({ mounts: found, isComplete }) =>
         found.length === 0 ? (
           <NoItems noun={`accessible ${resource}`} reason="none" />
         ) : (

@@ -1,7 +1,7 @@
 import type { ProposedChange } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
 import { canReadReport, mayDeny } from '../../api/access-reports.ts';
-import { buildEnableBody, getMountSystemPath, type Mount, readMountForm, listMounts } from '../../api/mounts.ts';
+import { buildEnableBody, getMountSystemPath, type Mount, readMountForm, listManagedMounts } from '../../api/mounts.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { ConfirmButton } from '../../components/confirm-button.tsx';
@@ -30,7 +30,8 @@ export function MountSettings({ mount, onChange }: MountSettingsProps): JSX.Elem
   const read = async (signal?: AbortSignal): Promise<Seen<JsonObject>> => {
     // The state is read first, so that it is never newer than the values shown.
     const state = await readState(request, `${getMountSystemPath(path)}/tune`, signal);
-    const latest = (await listMounts(request, mountClass, signal)).find((one) => one.path === path);
+    const { mounts } = await listManagedMounts({ request, permissions }, mountClass, signal);
+    const latest = mounts.find((one) => one.path === path);
     if (latest === undefined) throw new Error(`Someone has disabled ${path}/.`);
     if (latest.accessor !== mount.accessor)
       throw new Error(`Someone has disabled ${path}/, and enabled another mount there. Open it from the list.`);

@@ -1,8 +1,8 @@
 import type { JSX } from 'preact';
 import { asString } from '../../api/fields.ts';
-import { listMounts, type Mount } from '../../api/mounts.ts';
-import { ApiError, type Requester } from '../../api/request.ts';
-import { useSession } from '../../api/session.ts';
+import { listManagedMounts, type Mount } from '../../api/mounts.ts';
+import { ApiError } from '../../api/request.ts';
+import { type Session, useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { Breadcrumbs, type Link, LinkList, Tabs } from '../../components/navigation.tsx';
 import { ErrorMessage, NoItems } from '../../components/notices.tsx';
@@ -29,14 +29,14 @@ interface MountContents {
   /** Undefined for `identity`, which cannot be tuned or disabled. */
   readonly mount: Mount | undefined;
   readonly types: readonly ResourceType[];
-  /** Why a plugin did not describe its paths, or an empty string. */
+  /** Why the mount's paths are not described, or an empty string. */
   readonly failure: string;
 }
 
-async function readMountContents(request: Requester, path: string, signal: AbortSignal): Promise<MountContents> {
-  const [mounts, document] = await Promise.all([
-    listMounts(request, path.startsWith('auth/') ? 'auth' : 'secret', signal),
-    readMountDocument(request, path, signal).catch((error: unknown) => {
+async function readMountContents(session: Session, path: string, signal: AbortSignal): Promise<MountContents> {
+  const [{ mounts, isComplete }, document] = await Promise.all([
+    listManagedMounts(session, path.startsWith('auth/') ? 'auth' : 'secret', signal),
+    readMountDocument(session.request, path, signal).catch((error: unknown) => {
       if (error instanceof ApiError) return error;
       throw error;
     }),
@@ -47,8 +47,9 @@ async function readMountContents(request: Requester, path: string, signal: Abort
     if (mount?.isPlugin === true) return { mount, types: [], failure: document.message };
     // The server describes only the mounts that the token can access. It also lists those that anyone may see.
     if (document.status !== 404) throw document;
-    if (path === 'identity' || mount !== undefined)
-      throw new ApiError(403, `your policies allow nothing under ${path}/`);
+    const failure = `your policies allow nothing under ${path}/`;
+    if (mount !== undefined && isComplete) return { mount, types: [], failure };
+    if (path === 'identity' || mount !== undefined) throw new ApiError(403, failure);
   }
   if (document instanceof ApiError || (mount === undefined && path !== 'identity'))
     throw new ApiError(404, `no accessible mount at "${path}/"`);
@@ -64,8 +65,8 @@ const settingsView = '-settings';
  * `[COLLECTION, '']` for a new resource.
  */
 export function MountPage({ path, parts }: { readonly path: string; readonly parts: readonly string[] }): JSX.Element {
-  const { request } = useSession();
-  const [contents, refresh] = useQuery(path, (signal) => readMountContents(request, path, signal));
+  const session = useSession();
+  const [contents, refresh] = useQuery(path, (signal) => readMountContents(session, path, signal));
   const [view, name] = parts;
   const parents = path === 'identity' ? [] : [getMountListLink(path.startsWith('auth/') ? 'auth' : 'secret')];
   return (

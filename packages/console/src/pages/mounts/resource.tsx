@@ -14,6 +14,7 @@ import { ResponseFields } from '../../components/response-fields.tsx';
 import { ResourceForm } from '../../forms/resource-form.tsx';
 import { getResourcePath, readDeletedEntries, type ResourceRef, readSeenResource } from '../../forms/resources.ts';
 import { capitalize, isPrincipalType } from '../../forms/schema.ts';
+import { PolicyHolders } from '../../reports/policy-holders.tsx';
 import { keepPageOpen, navigate } from '../../router.ts';
 import { ObjectTabs } from '../inventory/object-tabs.tsx';
 import { DerivedNotice } from '../services/derived-notice.tsx';
@@ -218,6 +219,12 @@ function DeleteButton({ mount, resource, title, seen, onDeleted }: Omit<ActionsP
       {entries.value.length === 0 ? null : ` It deletes these ${type.deletedList}: ${entries.value.join(', ')}.`}
       {listed.kind === 'failed' ? ` The ${type.deletedList} could not be listed, so there may be others.` : null}
       {ownLogin.warning}
+      {path.startsWith('identity/group/') ? (
+        <>
+          {' '}
+          <PolicyHolders path={path} />
+        </>
+      ) : null}
       {ownerKind === undefined ? null : <AliasHolder kind={ownerKind} alias={seen.value} />}
     </ConfirmButton>
   );

@@ -1,6 +1,6 @@
 import { auditOutcomes } from '@lockstep/audit/query-trail';
 import type { Call, Reply, Route } from '@lockstep/contract/engine';
-import { parseDuration } from '@lockstep/contract/duration';
+import { queryTimeRule, tryParseQueryTime } from '@lockstep/audit/query-time';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, integerField, textField } from '@lockstep/contract/fields';
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
@@ -157,13 +157,7 @@ function emptyToUndefined(text: string | undefined): string | undefined {
 
 function parseTimeMs(field: string, text: string | undefined, nowMs: number): number | undefined {
   if (text === undefined || text === '') return undefined;
-  if (/^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/.test(text)) {
-    const ms = Date.parse(text);
-    if (!Number.isNaN(ms)) return ms;
-  }
-  try {
-    return nowMs - parseDuration(field, text) * 1000;
-  } catch (cause) {
-    throw fieldError(field, 'must be like 2026-03-01, 2026-03-01T12:00:00Z or 24h', { cause });
-  }
+  const ms = tryParseQueryTime(text, nowMs);
+  if (ms === undefined) throw fieldError(field, queryTimeRule);
+  return ms;
 }
