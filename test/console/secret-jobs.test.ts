@@ -556,3 +556,23 @@ browserTest('names the source of a copied value only until the value is changed'
   await page.getByLabel('Value of B').fill('typed');
   await note.waitFor({ state: 'detached' });
 });
+
+browserTest('shows that a scheduled deletion has happened while the page was open', async ({ page, node }) => {
+  await node.data('POST', 'kv2/metadata/brief', { delete_version_after: '1m' });
+  await put(node, 'brief', { key: 'one' });
+  await page.clock.install();
+  await open(page, '#/secrets/kv2/brief');
+  await page.getByText('will be deleted in').waitFor();
+  node.advance(61_000);
+  await page.clock.runFor(70_000);
+  await findButton(page, 'Undelete version 1').waitFor();
+});
+
+browserTest('does not wrap a masked value, which takes Chromium quadratic time', async ({ page, node }) => {
+  await put(node, 'keystore', { key: 'QUJD'.repeat(5_000) });
+  await open(page, '#/secrets/kv2/keystore?edit');
+  const value = page.getByLabel('Value of key');
+  await value.blur();
+  const style = await value.evaluate((box) => ({ ...box.ownerDocument.defaultView.getComputedStyle(box) }));
+  expect(style).toMatchObject({ webkitTextSecurity: 'disc', whiteSpace: 'pre' });
+});

@@ -207,6 +207,9 @@ browserTest('generates no intermediate with a shorter lifetime than the CA guide
 browserTest('generates a CA that expires at "Not after" in the CA guide', async ({ page, node }) => {
   await openCaGuide(page, 'dated');
   await toggleMoreSettings(page);
+  await page.getByLabel('Not after', { exact: true }).waitFor();
+  // The guide always generates an internal key.
+  expect(await page.getByLabel('External key ref').count()).toBe(0);
   await page.getByLabel('Not after', { exact: true }).fill('2099-01-01T00:00:00Z');
   expect(await generateCa(page, node.client, 'dated')).toEqual(new Date('2099-01-01T00:00:00Z'));
 });
@@ -220,3 +223,23 @@ for (const status of [{ stage: 'disabled' }, { stage: 'active', problem: 'the pa
     const alerts = (await page.getByRole('alert').allInnerTexts()).map((text) => text.trim());
     expect(alerts).toEqual([data.external_key_problem, status.problem ?? []].flat());
   });
+
+browserTest('names both accounts of a static role before it rotates one', async ({ page, node }) => {
+  await node.client.write('sys/mounts/alternating', { type: 'database' });
+  const data = { db_name: 'shop', username: 'billing_a', second_username: 'billing_b', rotation_period: 86_400 };
+  await page.route('**/v1/alternating/static-roles/billing', (route) => route.fulfill({ json: { data } }));
+  await open(page, '#/engines/alternating/static-roles/billing');
+  await findButton(page, 'Rotate the password').click();
+  expect(await page.getByRole('dialog').innerText()).toContain('billing_a and billing_b alternate');
+});
+
+browserTest('does not issue from another role after the chosen one was deleted', async ({ page, node }) => {
+  await node.client.write('pki/roles/worker', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+  await open(page, '#/certificates/pki');
+  await findButton(page, 'Issue').click();
+  await page.getByRole('combobox', { name: 'Role' }).selectOption('worker');
+  await open(page, '#/tools');
+  await node.data('DELETE', 'pki/roles/worker');
+  await findButton(page, 'Return to unfinished input').click();
+  expect(await page.getByRole('combobox', { name: 'Role' }).inputValue()).toBe('worker');
+});

@@ -405,3 +405,45 @@ test("an administrator's open page shows the first request that she can see", as
   await page.getByText('The first one').waitFor();
   await page.getByRole('link', { name: 'Temporary access' }).waitFor();
 });
+
+test('"Add a person" is refused after a removal, although the list behind it was refreshed', async () => {
+  const page = await openNewTeam('tax', () => hire(node.client, 'joe', {}, 'tax'));
+  await page.clock.install();
+  await page.reload();
+  await page.getByRole('button', { name: 'Remove joe' }).waitFor();
+  await press(page, 'Add a person');
+  await page.getByRole('textbox', { name: 'Name' }).fill('joe');
+  await node.client.write('sys/teams/tax/people/remove', { name: 'joe' });
+  await page.clock.runFor(31_000);
+  await page.locator('[aria-label="Remove joe"]').waitFor({ state: 'detached' });
+  await press(page, 'Add');
+  await page.getByRole('alert').getByText('someone has changed this').waitFor();
+  expect(JSON.stringify(await node.client.read('sys/teams/tax/people/list'))).not.toContain('joe');
+});
+
+test('"Revoke the certificates" revokes none that the list has not shown', async () => {
+  let isRevoked = async (): Promise<boolean> => true;
+  const page = await openNewTeam('bank', async () => {
+    isRevoked = await joinThroughGroup('bank', 'eve');
+    await node.client.write('sys/teams/bank/people/add', { name: 'eve', auth_mount: 'jwt' });
+  });
+  await press(page, 'Remove bank-staff');
+  await press(page, 'Remove');
+  await press(page, 'Revoke the certificates');
+  const eve = await logInWithJwt(node.client, 'staff', { sub: 'eve', groups: ['bank-staff'] });
+  await eve.write('pki/issue/bank-dev', { common_name: 'b' });
+  const dialog = page.getByRole('dialog', { name: 'Revoke the certificates of the people of bank-staff?' });
+  await dialog.getByRole('button', { name: 'Revoke the certificates' }).click();
+  await dialog.getByText('they have obtained another certificate').waitFor();
+  expect(await isRevoked()).toBe(false);
+});
+
+test("a team's page counts the open requests for other access", async () => {
+  const { member: mia } = await createShop(node, 'other');
+  await node.client.with({ namespace: 'other' }).write('sys/teams/blog', {});
+  await mia.write('sys/access-requests', { group: 'shop-production', reason: 'An outage' });
+  const { page } = await openPage();
+  await page.goto(`${node.http}/ui/?namespace=other#/teams/blog`);
+  await logIn(page, node.rootToken);
+  await page.getByRole('link', { name: '1 open request for other access' }).waitFor();
+});

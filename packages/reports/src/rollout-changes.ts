@@ -9,10 +9,14 @@ export interface RolloutChange {
 }
 
 /** Lists what a rollback must undo: first the definition, and then the secrets that both revisions use. */
-export function listRolloutChanges({ starting, newest }: RolloutStatus): readonly RolloutChange[] {
+export function listRolloutChanges({
+  starting,
+  newest,
+  last_good: good = starting,
+}: RolloutStatus): readonly RolloutChange[] {
   return [
-    { from: starting.version, to: newest.version },
-    ...Object.entries(starting.secrets).map(([path, from]) => ({ path, from, to: newest.secrets[path] ?? from })),
+    { from: good.version, to: newest.version },
+    ...Object.entries(good.secrets).map(([path, from]) => ({ path, from, to: newest.secrets[path] ?? from })),
   ].filter(({ from, to }) => from !== to);
 }
 

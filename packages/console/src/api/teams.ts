@@ -54,7 +54,7 @@ export async function readExposures(
   request: Requester,
   team: string,
   id: string,
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<TeamExposures> {
   return (await request(getPeoplePath(team, 'exposures'), { query: { id }, signal })).data as TeamExposures;
 }

@@ -12,13 +12,14 @@ interface ServerWarning {
 }
 
 export interface WarningLog {
-  readonly texts: readonly string[];
+  /** `change` is the path of the write that a warning concerns, or empty for a read or a login. */
+  readonly items: readonly { readonly change: string; readonly text: string }[];
   /** Removes the warnings of changes, or those of reads. */
   readonly clear: (source: 'changes' | 'reads') => void;
 }
 
 export const WarningContext: Context<WarningLog> = createContext<WarningLog>({
-  texts: [],
+  items: [],
   clear: () => undefined,
 });
 
@@ -49,7 +50,11 @@ export function useWarnings({
   );
   const log = useMemo<WarningLog>(
     () => ({
-      texts: [...new Set(warnings.map(({ text }) => text))],
+      items: [
+        ...new Map(
+          warnings.map(({ path, text, isLasting }) => [text, { change: isLasting ? path : '', text }]),
+        ).values(),
+      ],
       clear: (source) => setWarnings((all) => all.filter(({ isLasting }) => isLasting !== (source === 'changes'))),
     }),
     [warnings],

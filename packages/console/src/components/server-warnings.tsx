@@ -4,17 +4,23 @@ import { WarningContext } from '../api/use-warnings.ts';
 
 /** Shows the warnings of all responses. The layout and each dialog render it, so a page never has to. */
 export function ServerWarnings(): JSX.Element | null {
-  const { texts, clear } = useContext(WarningContext);
-  if (texts.length === 0) return null;
+  const { items, clear } = useContext(WarningContext);
+  if (items.length === 0) return null;
   const dismiss = (): void => {
     clear('changes');
     clear('reads');
   };
   return (
     <section class="server-warnings waiting" aria-label="Warnings">
-      {texts.map((text) => (
-        <p key={text} role="status">
-          {text}
+      {items.map(({ change, text }) => (
+        <p key={text}>
+          {/* It stays on other pages and in their dialogs, where it would seem to concern their object. */}
+          {change === '' ? null : (
+            <>
+              From your request to <code>{decodeURIComponent(change)}</code>:{' '}
+            </>
+          )}
+          <span role="status">{text}</span>
         </p>
       ))}
       <button type="button" class="quiet" onClick={dismiss}>

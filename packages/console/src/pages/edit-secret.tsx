@@ -426,7 +426,7 @@ export function SecretRows({ mount, rows, onChange }: RowsProps): JSX.Element {
             onInput={(event) => set(id, { key: event.currentTarget.value })}
           />
           <textarea
-            class="mono"
+            class="mono masked"
             aria-label={`Value of ${key || 'the new field'}${kind === 'json' ? ', as JSON' : ''}`}
             placeholder="value"
             rows={Math.min(10, text.split('\n').length)}

@@ -111,7 +111,10 @@ function IssueForm({ mount, roles, onIssued, onCancel }: IssueFormProps): JSX.El
           name="role"
           label="Role"
           value={draft.value?.['role'] ?? ''}
-          choices={names.map((role) => ({ value: role, label: role }))}
+          choices={[...new Set([...names, draft.value?.['role'] ?? []].flat())].map((role) => ({
+            value: role,
+            label: names.includes(role) ? role : `${role} (no longer offered)`,
+          }))}
           onChange={(role) => set('role', role)}
         />
       )}

@@ -116,6 +116,7 @@ export function RollbackButton(
           }}
         >
           This writes the fields of version {version} as version {current + 1}, which clients then read.
+          {version === current - 1 ? ' It undoes the last write, even if a service needs a field of that write.' : ''}
         </RollbackDialog>
       ) : null}
     </IfAllowed>

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { type KvMount, type SecretHistory, readSecret, type SecretVersion } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
@@ -23,8 +23,15 @@ export interface VersionsProps {
 export function SecretVersionList(props: VersionsProps): JSX.Element {
   const { mount, name, history, shown, isShownLive, onChange } = props;
   const [compared, setCompared] = useState<number>();
+  const tickMs = useNow(5_000);
   // Between two ticks, a recent deletion would appear to be in the future.
-  const nowMs = Math.max(useNow(5_000), Date.now());
+  const nowMs = Math.max(tickMs, Date.now());
+  // The page is read again until the server agrees that the shown version's scheduled deletion has happened.
+  const isOverdue =
+    isShownLive === true && history.versions.some((one) => one.number === shown && one.deletedMs <= nowMs);
+  useEffect(() => {
+    if (isOverdue) onChange();
+  }, [tickMs]);
   const renderVersion = (version: SecretVersion): JSX.Element => {
     const { number, author, isDestroyed } = version;
     // The server's answer takes precedence over the browser's clock.
@@ -79,6 +86,7 @@ export function SecretVersionList(props: VersionsProps): JSX.Element {
 function describeDeletion({ isDestroyed, deletedMs }: SecretVersion, isLive: boolean, nowMs: number): string {
   if (isDestroyed) return 'destroyed';
   if (Number.isNaN(deletedMs)) return '';
+  if (isLive && deletedMs <= nowMs) return 'due for deletion';
   const duration = formatDuration(nowMs - deletedMs);
   return isLive ? `will be deleted in ${duration}` : `deleted ${duration} ago`;
 }

@@ -95,7 +95,7 @@ export const staticRoleRoutes: readonly Route<DatabaseFact>[] = [
       properties: { db_name: offerChoicesFrom('config') },
       creationEffect:
         'Unless the import rotation is skipped, this replaces the credential of the account {username} at once. ' +
-        'Clients that use its current password can no longer connect.',
+        "Clients that use its current password can no longer connect. A second account's is replaced at the next rotation.",
       actions: [
         {
           title: 'Rotate the password',

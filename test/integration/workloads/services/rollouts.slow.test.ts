@@ -1,4 +1,5 @@
 // The server's side of a rollout. The tests send the requests of the agents.
+import { listRolloutChanges } from '@lockstep/reports/rollout-changes';
 import type { RolloutAssignment, RolloutRequest } from '@lockstep/reports/rollout-reports';
 import type { RolloutStatus } from '@lockstep/reports/rollout-status';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -656,4 +657,13 @@ test('a host leaves a destroyed version that it got after the restore of a halte
   expect([await a.ask(), await c.ask()]).toEqual(['try 12', 'keep']);
   await root.write(`secret/destroy/${secret}`, { versions: [3] });
   expect(await c.ask()).toBe('run 12');
+});
+
+test('the status of a halted definition that has dropped a secret names the change', async () => {
+  await root.write('secret/data/shop/mail', { data: { key: 'one' } });
+  const env = { A: `secret/shop/shop-${serviceCount + 1}` };
+  const { declare, read, a } = await startService({ env: { ...env, B: 'secret/shop/mail' } });
+  await declare({ env });
+  await a.ask().then(a.fail);
+  expect(listRolloutChanges(await read())).toEqual([{ from: 1, to: 2 }]);
 });

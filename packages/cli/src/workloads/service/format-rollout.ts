@@ -30,7 +30,7 @@ export function formatRollout(
       shell`lockstep ${path === undefined ? 'service' : 'kv'} rollback --version=${from} ${path ?? name}`,
   );
   const remedies = [
-    changes.length === 0 ? '' : 'A host that starts now gets the earlier values.',
+    rollout.starting.id === rollout.newest.id ? '' : 'A host that starts now gets the earlier values.',
     `Correct the change, or roll it back: ${undo.join('; ') || 'see lockstep kv rollback and lockstep service rollback'}`,
     'If the host was at fault, write the same value again. That starts a new rollout.',
     `To deliver it to all hosts at once: ${shell`lockstep service rollout --now ${name}`}`,

@@ -80,7 +80,7 @@ function requireAllowedNames(role: JsonObject): void {
 }
 
 /** Fields that control the response or select an existing key. The guide generates a key and shows no response. */
-const omittedFields = ['format', 'private_key_format', 'remove_roots_from_chain', 'key_ref'];
+const omittedFields = ['format', 'private_key_format', 'remove_roots_from_chain', 'key_ref', 'external_key_ref'];
 
 async function readAuthorityOptions(
   request: Requester,

@@ -132,6 +132,7 @@ function Actions({ mount, resource, title, seen, onChange, onDeleted }: ActionsP
   const { type, name } = resource;
   const { state, value } = seen;
   const account = asString(value['username']) || asString(asObject(value['connection_details'])['username']);
+  const secondAccount = asString(value['second_username']);
   const actions = type.actions
     .map((action) => ({
       ...action,
@@ -171,7 +172,14 @@ function Actions({ mount, resource, title, seen, onChange, onDeleted }: ActionsP
           {action.isRotation ? (
             <>
               This changes <code>{getResourcePath(resource)}</code>, and cannot be undone. {action.effect}
-              {account === '' ? null : (
+              {secondAccount === '' ? null : (
+                <>
+                  {' '}
+                  The accounts <code>{account}</code> and <code>{secondAccount}</code> alternate. This replaces the
+                  password of the one that clients do not get now. To replace both passwords, rotate twice.
+                </>
+              )}
+              {account === '' || secondAccount !== '' ? null : (
                 <>
                   {' '}
                   The account is <code>{account}</code>, as saved.

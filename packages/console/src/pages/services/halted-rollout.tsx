@@ -49,7 +49,7 @@ export function HaltedRollout({ name, rollout, onChange }: HaltedRolloutProps): 
       await run(states?.[at] ?? unknownState, force && at === first).catch((error: unknown) => {
         const restored = steps.slice(0, at).map((step) => `Restored ${step.description}. `);
         throw new Error(
-          `${restored.join('')}Could not restore ${description}: ${toApiError(error).message}. Cancel to see the current state.`,
+          `${restored.join('')}Could not restore ${description}: ${toApiError(error).message.replace(/\.$/, '')}. Cancel to see the current state.`,
           { cause: error },
         );
       });

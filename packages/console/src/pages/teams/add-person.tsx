@@ -1,8 +1,8 @@
 import { type AddedPerson, formatMembership, type TeamPerson } from '@lockstep/reports/team-people';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { asString } from '../../api/fields.ts';
-import type { ApiResponse } from '../../api/request.ts';
+import { type ApiResponse, isStale } from '../../api/request.ts';
 import { useSession } from '../../api/session.ts';
 import { getPeoplePath } from '../../api/teams.ts';
 import { buildInvitationLink } from '../../api/use-invitation.ts';
@@ -41,11 +41,20 @@ export function AddPersonButton(props: {
     setOpen(false);
   };
   const [added, setAdded] = useState<Addition>();
-  const invitation = props.people?.value.find(
+  // A refresh behind the dialog must not change the state that it names, unless a refusal has reported the change.
+  const shown = useRef({ people: props.people, isRefused: false });
+  if (
+    !isOpen ||
+    shown.current.people === undefined ||
+    (shown.current.isRefused && props.people !== shown.current.people)
+  )
+    shown.current = { people: props.people, isRefused: false };
+  const { people } = shown.current;
+  const invitation = people?.value.find(
     ({ kind, name }) => kind === 'invitation' && name === input.name.trim().toLowerCase(),
   );
   const submit = async (field: (name: string) => string): Promise<void> => {
-    if (props.people === undefined) {
+    if (people === undefined) {
       props.onDone();
       throw new Error('Nobody was added, because the list of people could not be read. Try again.');
     }
@@ -55,10 +64,15 @@ export function AddPersonButton(props: {
     const response = await keepPageOpen(
       request(getPeoplePath(props.team, 'add'), {
         method: 'POST',
-        precondition: props.people.state,
+        precondition: people.state,
         body,
       }),
-    ).finally(props.onDone);
+    )
+      .catch((error: unknown) => {
+        shown.current.isRefused = isStale(error);
+        throw error;
+      })
+      .finally(props.onDone);
     setAdded({ response, role });
     close();
   };

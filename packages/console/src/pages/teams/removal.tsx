@@ -105,9 +105,7 @@ function Exposures({ team, removal }: Omit<RemovalProps, 'onClose'>): JSX.Elemen
   const renderList = (title: string, items: readonly TeamExposure[]): JSX.Element => (
     <PagedTable title={title} source={{ items, total: items.length }} columns={columns} empty="Nothing was found." />
   );
-  // A certificate with another name is not stored, and cannot be revoked.
-  const mayHaveCertificates =
-    query.kind !== 'loaded' || query.value.replace.some((item) => item.name.startsWith('pki/cert/'));
+  const certificates = query.kind === 'loaded' ? listCertificates(query.value) : undefined;
   return (
     <>
       <QueryResult query={query} resource="what to replace and review">
@@ -128,36 +126,56 @@ function Exposures({ team, removal }: Omit<RemovalProps, 'onClose'>): JSX.Elemen
           Read the lists again
         </button>
       ) : null}
-      {kind === 'group' && mayHaveCertificates ? (
-        <GroupCertificates team={team} removal={removal} isListed={query.kind === 'loaded'} />
+      {kind === 'group' && certificates?.length !== 0 ? (
+        <GroupCertificates team={team} removal={removal} listed={certificates} onOutdated={refresh} />
       ) : null}
     </>
   );
 }
 
+/** A certificate with another name is not stored, and cannot be revoked. */
+function listCertificates({ replace }: TeamExposures): readonly string[] {
+  return replace.map(({ name }) => name).filter((name) => name.startsWith('pki/cert/'));
+}
+
+interface GroupCertificatesProps extends Omit<RemovalProps, 'onClose'> {
+  /** The certificates that the dialog shows, or undefined if it has no list. */
+  readonly listed: readonly string[] | undefined;
+  readonly onOutdated: () => void;
+}
+
 /** Offers to revoke the certificates of a group's people, which the group's removal leaves valid. */
-function GroupCertificates(props: Omit<RemovalProps, 'onClose'> & { readonly isListed: boolean }): JSX.Element {
+function GroupCertificates({ team, removal, listed, onOutdated }: GroupCertificatesProps): JSX.Element {
   const { request, namespace } = useSession();
-  const { team, removal } = props;
   const [count, setCount] = useState<number>();
   // The lists are not read again, because they would omit the revoked certificates, which servers may still use.
   if (count !== undefined)
     return <p role="status">Revoked {formatCount(count, 'certificate')}. The lists show the state before that.</p>;
   const path = getPeoplePath(team, 'revoke-certificates');
+  // The route takes no precondition, because each of its requests changes the list.
+  const revoke = async (shown: readonly string[]): Promise<void> => {
+    const latest = listCertificates(await readExposures(request, team, removal.id));
+    const known = new Set(shown);
+    if (latest.some((name) => !known.has(name))) {
+      onOutdated();
+      throw new Error('Nothing was revoked, because they have obtained another certificate. Cancel to see it.');
+    }
+    setCount(await revokeCertificates(request, team, removal.id));
+  };
   return (
     <>
       <p>
         The removal has revoked no certificate. To revoke them later, a lead of the team runs:{' '}
         {formatCommand('write', namespace, words`${path} id=${removal.id}`)}
       </p>
-      {props.isListed ? (
+      {listed !== undefined ? (
         <ConfirmButton
           label="Revoke the certificates"
           question={`Revoke the certificates of the people of ${removal.name}?`}
-          onConfirm={async () => setCount(await revokeCertificates(request, team, removal.id))}
+          onConfirm={() => revoke(listed)}
         >
-          This revokes every certificate that they have obtained from the roles of {team}, even if they are still in the
-          team. It cannot be undone.
+          This revokes every certificate that they have obtained from the roles of {team}, of which the list has{' '}
+          {listed.length}, even if they are still in the team. It cannot be undone.
         </ConfirmButton>
       ) : null}
     </>

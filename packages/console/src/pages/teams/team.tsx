@@ -7,6 +7,8 @@ import type { ListedTeam } from '../../api/teams.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { QueryResult } from '../../components/query-result.tsx';
 import { PagedTable } from '../../reports/paged-list.tsx';
+import { formatCount } from '../../components/count.ts';
+import { buildLink } from '../../router.ts';
 import { isOpenRequest, listAccessRequests, useFirstAccessRequest, useRequestColumns } from '../access-requests.tsx';
 import { KeyGrid } from '../environments/key-grid.tsx';
 import { EnvironmentCards } from './environment-cards.tsx';
@@ -38,11 +40,20 @@ export function TeamPage({ team }: { readonly team: ListedTeam }): JSX.Element {
             title="Open requests"
             source={{ items, total: items.length }}
             columns={columns}
-            empty={team.role === 'lead' ? 'No open request was found.' : 'No open request is visible to you.'}
+            empty={
+              team.role === 'lead'
+                ? "No open request for this team's environments was found."
+                : 'No open request is visible to you.'
+            }
           />
         )}
       </QueryResult>
       {decisionDialog}
+      {open.length > items.length ? (
+        <p>
+          <a href={buildLink('requests')}>{formatCount(open.length - items.length, 'open request')} for other access</a>
+        </p>
+      ) : null}
       {/* Open requests come first, so a page with a closed one has them all. */}
       {list !== undefined && open.length === list.requests.length && list.total > open.length ? (
         <p class="muted">Only the first {open.length} requests of all teams were searched.</p>

@@ -21,7 +21,7 @@ export function formatRollout(
   rollout: Rollout,
   hosts: BoundedList<GroupHost>,
 ): RolloutStatus {
-  const { newest, updating } = rollout;
+  const { newest, starting, good, updating } = rollout;
   const others = listParticipants(hosts.items).filter(({ name }) => !updating.includes(name));
   const { updated = [], outdated = [] } = Object.groupBy(others, ({ report, hasEarlierSecret }) =>
     report?.revision === newest.id && !hasEarlierSecret ? 'updated' : 'outdated',
@@ -37,7 +37,8 @@ export function formatRollout(
   return {
     state: halt === null ? (isOpen ? 'in-progress' : idleState) : 'halted',
     newest: summarize(newest),
-    starting: summarize(rollout.starting),
+    starting: summarize(starting),
+    ...(good !== undefined && good.id !== starting.id && { last_good: summarize(good) }),
     halt,
     ...(isOpen && rollout.isPaused && { paused: true }),
     updating,

@@ -131,9 +131,15 @@ export class Rollout {
     return this.#last.id === this.#built.id ? this.#last : this.#built;
   }
 
+  /** The last good revision. A rollback can return a leaked value, so a later write takes precedence. */
+  get good(): Revision | undefined {
+    const good = this.#storedGood;
+    return good && this.#mayHaveLostGood ? withWritesSinceRollback(this.context, good, this.#built) : good;
+  }
+
   /** The revision of a host that has none. */
   get starting(): Revision {
-    const good = this.#good;
+    const good = this.good;
     return good?.deliveryJson && isReadable(this.context, good, this.#built) ? good : this.newest;
   }
 
@@ -224,15 +230,9 @@ export class Rollout {
     return lost !== undefined && ['unknown', 'disputed'].includes(getConfirmation(lost));
   }
 
-  /** The last good revision. A rollback can return a leaked value, so a later write takes precedence. */
-  get #good(): Revision | undefined {
-    const good = this.#storedGood;
-    return good && this.#mayHaveLostGood ? withWritesSinceRollback(this.context, good, this.#built) : good;
-  }
-
   /** The revision of a running host that cannot keep its own. */
   get #replacement(): Revision {
-    const good = this.#good;
+    const good = this.good;
     return good?.deliveryJson && isDeliverable(this.context, good, this.#built) ? good : this.newest;
   }
 
@@ -281,7 +281,7 @@ export class Rollout {
   /** Stores the good revision before a host receives it. */
   #storeGood(): void {
     const stored = this.#storedGood;
-    const good = this.#good;
+    const good = this.good;
     if (stored !== undefined && good !== undefined && good !== stored) this.#succeed(stored, good);
   }
 
