@@ -93,11 +93,11 @@ const rows: readonly Row[] = [
 
   { name: 'console', part: 'suites', tier: 'full', limitMinutes: 45, privilege: 'namespaces',
     summary: 'Test the web console',
-    suites: { console: ['test/console'] }, tools: ['chromium', 'haproxy', 'ip', 'oauth2-proxy',
+    suites: { console: ['test/console'] }, tools: ['chromium-headless-shell', 'haproxy', 'ip', 'oauth2-proxy',
     'openbao-plugin-auth-userpass', 'slapd'] },
   { name: 'site', part: 'suites', tier: 'full', limitMinutes: 15,
     summary: 'Build the documentation site, and test its links, navigation and search',
-    suites: { site: ['test/site'] }, tools: ['chromium'] },
+    suites: { site: ['test/site'] }, tools: ['chromium-headless-shell'] },
   { name: 'harnesses', part: 'suites', tier: 'full', limitMinutes: 30,
     summary: 'Test the simulator, the fault injectors and the benchmarks',
     suites: { harnesses: ['benchmarks', 'test/faults', 'test/simulator'] }, tools: ['cc', 'etcd-cases'] },
