@@ -407,18 +407,18 @@ test("an administrator's open page shows the first request that she can see", as
 });
 
 test('"Add a person" is refused after a removal, although the list behind it was refreshed', async () => {
-  const page = await openNewTeam('tax', () => hire(node.client, 'kim', {}, 'tax'));
+  const page = await openNewTeam('toll', () => hire(node.client, 'uma', {}, 'toll'));
   await page.clock.install();
   await page.reload();
-  await page.getByRole('button', { name: 'Remove kim' }).waitFor();
+  await page.getByRole('button', { name: 'Remove uma' }).waitFor();
   await press(page, 'Add a person');
-  await page.getByRole('textbox', { name: 'Name' }).fill('kim');
-  await node.client.write('sys/teams/tax/people/remove', { name: 'kim' });
+  await page.getByRole('textbox', { name: 'Name' }).fill('uma');
+  await node.client.write('sys/teams/toll/people/remove', { name: 'uma' });
   await page.clock.runFor(31_000);
-  await page.locator('[aria-label="Remove kim"]').waitFor({ state: 'detached' });
+  await page.locator('[aria-label="Remove uma"]').waitFor({ state: 'detached' });
   await press(page, 'Add');
   await page.getByRole('alert').getByText('someone has changed this').waitFor();
-  expect(JSON.stringify(await node.client.read('sys/teams/tax/people/list'))).not.toContain('kim');
+  expect(JSON.stringify(await node.client.read('sys/teams/toll/people/list'))).not.toContain('uma');
 });
 
 test('"Revoke the certificates" revokes none that the list has not shown', async () => {
