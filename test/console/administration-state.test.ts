@@ -339,6 +339,8 @@ browserTest('lets the user copy the input for a policy that someone has deleted'
   await node.data('POST', 'sys/policies/acl/ops', { policy: '# none' });
   await open(page, '#/access/policy/ops');
   await page.getByLabel("The policy's rules").fill(rules);
+  await open(page, '#/identity/group%2Fname/');
+  await page.getByLabel('Name', { exact: true }).fill('other-input');
   await open(page, '#/tools');
   await node.data('DELETE', 'sys/policies/acl/ops');
   await findButton(page, 'Return to unfinished input').click();
@@ -369,4 +371,12 @@ browserTest("names a group's members before it deletes the group", async ({ page
   await open(page, '#/identity/group%2Fname/crew');
   await findButton(page, 'Delete').click();
   await page.getByRole('dialog').getByText('grace').waitFor();
+});
+
+browserTest('does not list a mount that is being disabled', async ({ page }) => {
+  const data = { 'kv2/': { type: 'kv' }, 'database/': { type: 'database', closing: true } };
+  await page.route('**/v1/sys/mounts', (route) => route.fulfill({ json: { data } }));
+  await open(page, '#/engines');
+  await page.getByRole('link', { name: /^kv2\// }).waitFor();
+  expect(await page.getByRole('link', { name: /^database\// }).count()).toBe(0);
 });

@@ -576,3 +576,15 @@ browserTest('does not wrap a masked value, which takes Chromium quadratic time',
   const style = await value.evaluate((box) => ({ ...box.ownerDocument.defaultView.getComputedStyle(box) }));
   expect(style).toMatchObject({ webkitTextSecurity: 'disc', whiteSpace: 'pre' });
 });
+
+browserTest("copies a secret's current input, without the values that it replaces", async ({ page, node }) => {
+  await put(node, 'copied', { key: 'leaked' });
+  await open(page, '#/secrets/kv2/copied?edit');
+  await page.getByLabel('Value of key').fill('new');
+  await open(page, '#/tools');
+  await findButton(page, 'Return to unfinished input').click();
+  await page.getByLabel('Value of key').fill('newer');
+  await findButton(page, 'Copy unfinished input').click();
+  await findButton(page, 'Copied').waitFor();
+  expect(JSON.parse(await page.evaluate('navigator.clipboard.readText()'))).toEqual({ key: 'newer' });
+});

@@ -7,7 +7,7 @@ export type RolloutStatus = {
   readonly newest: RevisionSummary;
   /** What a starting host receives. */
   readonly starting: RevisionSummary;
-  /** The last good revision, if a starting host cannot receive it, as after the definition has dropped a secret. */
+  /** The last good revision, if a starting host cannot receive it only because the definition has dropped a path. */
   readonly last_good?: RevisionSummary;
   readonly halt: { readonly host: string; readonly reason: string } | null;
   /** Set if the waiting hosts get no slot until `lockstep lease resume`. */

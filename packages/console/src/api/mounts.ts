@@ -46,6 +46,7 @@ export async function listManagedMounts(
 
 function parseMounts(byPath: JsonObject, mountClass: MountClass): readonly Mount[] {
   return Object.entries(byPath)
+    .filter(([, info]) => asObject(info)['closing'] !== true)
     .map(([path, info]) => parseMount(`${mountClass === 'auth' ? 'auth/' : ''}${path.slice(0, -1)}`, asObject(info)))
     .filter(({ path }) => !['sys', 'identity', 'cubbyhole'].includes(path))
     .sort((a, b) => a.path.localeCompare(b.path));

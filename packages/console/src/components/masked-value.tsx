@@ -9,7 +9,8 @@ export function CopyButton({
   label = 'Copy',
   name = '',
 }: {
-  readonly text: string;
+  /** A function is called at the click. */
+  readonly text: string | (() => string);
   readonly label?: string;
   /** Name of the copied value, for screen readers. */
   readonly name?: string;
@@ -23,7 +24,7 @@ export function CopyButton({
   const copy = async (): Promise<void> => {
     try {
       // `clipboard` exists only on HTTPS and loopback.
-      await navigator.clipboard.writeText(text);
+      await navigator.clipboard.writeText(typeof text === 'string' ? text : text());
       setOutcome('Copied');
     } catch {
       setOutcome('Not copied');

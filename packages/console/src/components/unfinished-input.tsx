@@ -1,4 +1,3 @@
-import { isJsonObject } from '@lockstep/contract/json';
 import type { JSX } from 'preact';
 import { useContext, useState } from 'preact/hooks';
 import { useSession } from '../api/session.ts';
@@ -16,27 +15,32 @@ export function UnfinishedInput(): JSX.Element | null {
   const { namespace } = useSession();
   const [returnedId, setReturnedId] = useState<string>();
   if (returnedId !== undefined && !drafts.has(returnedId)) setReturnedId(undefined);
-  const elsewhere = [...drafts].find(([, one]) => one.namespace !== namespace || one.link !== location.hash);
-  const entry = elsewhere ?? [...drafts].find(([id]) => id === returnedId);
+  const isHere = (one: { readonly namespace: string; readonly link: string }): boolean =>
+    one.namespace === namespace && one.link === location.hash;
+  const elsewhere = [...drafts].find(([, one]) => !isHere(one));
+  const returned = [...drafts].find(([id, one]) => id === returnedId && isHere(one));
+  const entry = returned ?? elsewhere;
   if (entry === undefined) return null;
   const [id, draft] = entry;
   const { section, parts } = parseHashRoute(draft.link);
   const page = [section || 'home', ...parts].join('/');
-  const openPage = (): void => {
-    setReturnedId(id);
-    selectNamespace(draft.namespace, draft.link);
+  const openPage = ([otherId, other]: typeof entry): void => {
+    setReturnedId(otherId);
+    selectNamespace(other.namespace, other.link);
   };
   const discard = async (): Promise<void> => {
     drafts.delete(id);
     notify();
     // A form that is shown has its own copy of the input.
-    if (elsewhere === undefined) reloadPage();
+    if (returned !== undefined) reloadPage();
   };
   return (
     <>
-      {id === returnedId ? <CopyButton label="Copy unfinished input" text={formatInput(draft.value)} /> : null}
+      {returned === undefined ? null : (
+        <CopyButton label="Copy unfinished input" text={() => drafts.get(id)?.format() ?? ''} />
+      )}
       {elsewhere === undefined ? null : (
-        <button type="button" class="quiet" onClick={openPage}>
+        <button type="button" class="quiet" onClick={() => openPage(elsewhere)}>
           Return to unfinished input
         </button>
       )}
@@ -46,11 +50,4 @@ export function UnfinishedInput(): JSX.Element | null {
       </ConfirmButton>
     </>
   );
-}
-
-/** Returns what the user has entered, without the stored object that `useEdit` keeps beside it. */
-function formatInput(value: unknown): string {
-  const input = isJsonObject(value) && 'input' in value ? value['input'] : value;
-  if (isJsonObject(input) && typeof input['text'] === 'string') return input['text'];
-  return JSON.stringify(input, undefined, 2);
 }

@@ -9,6 +9,8 @@ import { parseHashRoute } from '../router.ts';
 
 interface StoredDraft {
   readonly value: unknown;
+  /** Returns the input as text that the user can paste. */
+  readonly format: () => string;
   readonly namespace: string;
   /** The page on which it was entered. */
   readonly link: string;
@@ -56,7 +58,7 @@ interface DraftControls<T> {
 }
 
 /** Holds a form's unsaved input. `key` names the form and its object, and is unique within a namespace. */
-export function useDraft<T>(key: string): DraftControls<T> {
+export function useDraft<T>(key: string, format: (value: T) => string = formatDraft): DraftControls<T> {
   const { drafts, notify } = useContext(DraftContext);
   const { namespace } = useSession();
   const pageState = useContext(PageStateContext);
@@ -66,11 +68,23 @@ export function useDraft<T>(key: string): DraftControls<T> {
   const get = (): T | undefined => drafts.get(id)?.value as T | undefined;
   const set = (value: T | undefined): void => {
     if (value === undefined) drafts.delete(id);
-    else drafts.set(id, { link: location.hash, pageState, ...drafts.get(id), value, namespace });
+    else
+      drafts.set(id, {
+        link: location.hash,
+        pageState,
+        ...drafts.get(id),
+        value,
+        namespace,
+        format: () => format(value),
+      });
     setRevision((revision) => revision + 1);
     notify();
   };
   return { value: get(), get, set };
+}
+
+export function formatDraft(value: unknown): string {
+  return typeof value === 'string' ? value : JSON.stringify(value, undefined, 2);
 }
 
 /** Returns a function that discards the input on some pages, and on those below them, once their object is deleted. */

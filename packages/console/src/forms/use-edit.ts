@@ -1,7 +1,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Seen, SeenState } from '../api/precondition.ts';
 import { isAlreadyCreated, isStale, hasStatus } from '../api/request.ts';
-import { useDraft } from './use-draft.ts';
+import { formatDraft, useDraft } from './use-draft.ts';
 
 /** A stored object as the page showed it, and the means to read it again. */
 export interface EditSource<Stored> {
@@ -21,6 +21,8 @@ interface EditOptions<Stored, Input> extends EditSource<Stored> {
   /** See `useDraft`. */
   readonly draftKey: string;
   readonly toInput: (stored: Stored) => Input;
+  /** Formats the input for "Copy unfinished input". The default is JSON. */
+  readonly formatInput?: (input: Input) => string;
   /** Applies the changes from `base` to `input` to `latest`. */
   readonly merge: (base: Stored, input: Input, latest: Stored) => Merged<Input>;
   /** Whether a creation that finds the object present is merged like a stale edit. */
@@ -56,9 +58,9 @@ interface Pending<Stored, Input> extends Pick<Edit<Stored, Input>, 'input' | 'co
  * first one, because the page's other buttons name its state.
  */
 export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edit<Stored, Input> {
-  const { read, toInput, merge, keepNewer } = options;
+  const { read, toInput, merge, keepNewer, formatInput = formatDraft } = options;
   const [opened, setOpened] = useState(options.seen);
-  const draft = useDraft<Pending<Stored, Input>>(options.draftKey);
+  const draft = useDraft<Pending<Stored, Input>>(options.draftKey, ({ input }) => formatInput(input));
   const getPending = (): Pending<Stored, Input> =>
     draft.get() ?? { base: opened, input: toInput(opened.value), conflict: undefined };
   const mergeWith = (latest: Seen<Stored>): Merged<Input> => {

@@ -29,6 +29,7 @@ import { FieldDiff } from '../components/field-diff.tsx';
 import type { Precondition, Seen, SeenState } from '../api/precondition.ts';
 import {
   createEmptyRow,
+  formatRows,
   describeWhitespace,
   hasTypedLineBreak,
   parseJson,
@@ -76,6 +77,7 @@ export function SecretEditor(props: EditProps): JSX.Element {
     seen: toSeen(secret),
     read: async () => toSeen(await read()),
     toInput: (stored) => ({ rows: secretToRows(toEditableSecret(stored)) }),
+    formatInput: ({ rows, json }) => json ?? formatRows(rows),
     merge: (base, input, latest) => {
       const { fields, theirs, conflicts } = mergeEdit(
         toEditableSecret(base),

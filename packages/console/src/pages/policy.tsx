@@ -113,6 +113,7 @@ export function PolicyEditor({ name, seen, proposal }: PolicyEditorProps): JSX.E
             throw hasStatus(error, 404) ? new Error(`Not saved: ${name} has been deleted.`) : error;
           }),
     toInput: (stored) => ({ name, text: proposal ?? getRules(stored) }),
+    formatInput: ({ text }) => text,
     merge: (base, input, latest) => {
       const text = mergePolicy(getRules(base), input.text, getRules(latest));
       return {

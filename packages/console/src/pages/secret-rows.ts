@@ -26,6 +26,19 @@ export function secretToRows(value: JsonObject): readonly Row[] {
   return rows.length > 0 ? rows : [createEmptyRow([])];
 }
 
+/** Formats rows as the JSON editor does. Rows that are no valid secret become pairs of a name and a text. */
+export function formatRows(rows: readonly Row[]): string {
+  try {
+    return JSON.stringify(rowsToSecret(rows), undefined, 2);
+  } catch {
+    return JSON.stringify(
+      rows.map(({ key, text }) => [key, text]),
+      undefined,
+      2,
+    );
+  }
+}
+
 export function createEmptyRow(rows: readonly Row[]): Row {
   return createRow(Math.max(0, ...rows.map((row) => row.id)) + 1, '', '', 'text');
 }

@@ -667,3 +667,11 @@ test('the status of a halted definition that has dropped a secret names the chan
   await a.ask().then(a.fail);
   expect(listRolloutChanges(await read())).toEqual([{ from: 1, to: 2 }]);
 });
+
+test('the status of a halted secret names no version that is no longer kept', async () => {
+  const { secret, put, read, a } = await startService();
+  await root.write(`secret/metadata/${secret}`, { max_versions: 1 });
+  await put('two');
+  await a.ask().then(a.fail);
+  expect([(await read()).state, listRolloutChanges(await read())]).toEqual(['halted', []]);
+});

@@ -5,7 +5,7 @@ import { buildKvPolicyPath, type KvMount, findSecret, type SecretValue, writeSec
 import { useSession } from '../../api/session.ts';
 import { ActionForm, Dialog } from '../../components/forms.tsx';
 import { DeletedVersionNotice, SecretRows, renderSecretChanges, toSeen } from '../edit-secret.tsx';
-import { type Row, rowsToSecret, secretToRows } from '../secret-rows.ts';
+import { formatRows, type Row, rowsToSecret, secretToRows } from '../secret-rows.ts';
 import type { JsonObject } from '../../api/fields.ts';
 import type { Seen } from '../../api/precondition.ts';
 import { EditStatus } from '../../forms/edit-status.tsx';
@@ -98,6 +98,7 @@ function AddFieldsForm(props: AddSecretDialogProps & { readonly secret: SecretVa
     seen: toSeen(props.secret),
     read: async () => toSeen(await findSecret(session, mount, path)),
     toInput: () => secretToRows(Object.fromEntries(missing.map((name) => [name, '']))),
+    formatInput: formatRows,
     merge: (base, input, latest) => {
       const theirs = listChangedFields(base.fields, latest.fields);
       if (base.isLive && !latest.isLive) return { input, theirs, conflicts: ['this secret'] };

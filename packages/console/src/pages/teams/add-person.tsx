@@ -49,6 +49,8 @@ export function AddPersonButton(props: {
     (shown.current.isRefused && props.people !== shown.current.people)
   )
     shown.current = { people: props.people, isRefused: false };
+  const latest = useRef(props.people);
+  latest.current = props.people;
   const { people } = shown.current;
   const invitation = people?.value.find(
     ({ kind, name }) => kind === 'invitation' && name === input.name.trim().toLowerCase(),
@@ -69,7 +71,8 @@ export function AddPersonButton(props: {
       }),
     )
       .catch((error: unknown) => {
-        shown.current.isRefused = isStale(error);
+        // Even the latest list may predate the change, so only the next one replaces it.
+        if (isStale(error)) shown.current = { people: latest.current, isRefused: true };
         throw error;
       })
       .finally(props.onDone);

@@ -2,6 +2,7 @@ import { shell } from '@lockstep/contract/command-line';
 import type { RevisionSummary, RolloutStatus } from '@lockstep/reports/rollout-status';
 import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import type { Revision } from '../../../../apply/services/facts.generated.ts';
+import { isReadable } from '../rollouts/revisions.ts';
 import type { ServiceContext } from './context.ts';
 import type { BoundedList, GroupHost } from './instances.ts';
 import { fail, warn } from './step.ts';
@@ -32,13 +33,14 @@ export function formatRollout(
     canSkip && host.state === 'silent' && host.self_enrolled === true ? 'skipped' : 'waiting',
   );
   const halt = newest.haltedHost === '' ? null : { host: newest.haltedHost, reason: newest.haltReason };
+  const canUndo = good !== undefined && good.id !== starting.id && isReadable(rollout.context, good, good);
   const isOpen = !newest.isGood || updating.length + waiting.length > 0;
   const idleState = rollout.isUsed || updated.length > 0 ? 'complete' : 'none';
   return {
     state: halt === null ? (isOpen ? 'in-progress' : idleState) : 'halted',
     newest: summarize(newest),
     starting: summarize(starting),
-    ...(good !== undefined && good.id !== starting.id && { last_good: summarize(good) }),
+    ...(canUndo && { last_good: summarize(good) }),
     halt,
     ...(isOpen && rollout.isPaused && { paused: true }),
     updating,
