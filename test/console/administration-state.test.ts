@@ -69,6 +69,7 @@ describe('a stale page', () => {
     await node.data('POST', 'sys/namespaces/api-lock/lock/relocked', {});
     await confirm(page, 'Unlock');
     await page.getByText(refusal).waitFor();
+    expect(await findButton(page.getByRole('dialog'), 'Unlock').isDisabled()).toBe(true);
     expect(await node.data('GET', 'sys/namespaces/relocked')).toMatchObject({ locked: true });
   });
 

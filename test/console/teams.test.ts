@@ -408,6 +408,8 @@ test("an administrator's open page shows the first request that she can see", as
 
 test('"Add a person" is refused after a removal, although the list behind it was refreshed', async () => {
   const page = await openNewTeam('toll', () => hire(node.client, 'uma', {}, 'toll'));
+  await page.getByRole('button', { name: 'Remove uma' }).waitFor();
+  // The page's timers must start with the replaced clock.
   await page.clock.install();
   await page.reload();
   await page.getByRole('button', { name: 'Remove uma' }).waitFor();

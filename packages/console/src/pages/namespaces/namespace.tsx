@@ -6,7 +6,7 @@ import { encodePath, hasStatus, type Requester, readSeen } from '../../api/reque
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { ConfirmButton } from '../../components/confirm-button.tsx';
-import { ActionForm, Dialog, TextField } from '../../components/forms.tsx';
+import { TextField } from '../../components/forms.tsx';
 import { MaskedValue } from '../../components/masked-value.tsx';
 import { Breadcrumbs, Tabs } from '../../components/navigation.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
@@ -240,29 +240,23 @@ function Actions({ name, state, isLocked, onChange, onDelete }: ActionsProps): J
 
 function UnlockButton({ name, state, onChange }: Pick<ActionsProps, 'name' | 'state' | 'onChange'>): JSX.Element {
   const { request } = useSession();
-  const [isOpen, setOpen] = useState(false);
   const unlock = async (field: (name: string) => string): Promise<void> => {
     const body = field('key').trim() === '' ? {} : { unlock_key: field('key').trim() };
     await request(`sys/namespaces/api-lock/unlock/${encodeURIComponent(name)}`, {
       method: 'POST',
       precondition: state,
       body,
-    }).finally(onChange);
-    setOpen(false);
+    });
+    onChange();
   };
   return (
-    <>
-      <button type="button" class="quiet" onClick={() => setOpen(true)}>
-        Unlock
-      </button>
-      {isOpen ? (
-        <Dialog title={`Unlock ${name}?`} onClose={() => setOpen(false)}>
-          <ActionForm submitLabel="Unlock" onCancel={() => setOpen(false)} onSubmit={unlock}>
-            <TextField name="key" label="Unlock key" type="password" hint="Not needed with sudo" isMono />
-          </ActionForm>
-        </Dialog>
-      ) : null}
-    </>
+    <ConfirmButton
+      label="Unlock"
+      question={`Unlock ${name}?`}
+      isDangerous={false}
+      fields={<TextField name="key" label="Unlock key" type="password" hint="Not needed with sudo" isMono />}
+      onConfirm={unlock}
+    />
   );
 }
 
