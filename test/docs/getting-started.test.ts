@@ -19,7 +19,8 @@ test('the guides in docs/start work in order, and print their samples', async ()
   using home = mkdtempDisposableSync(join(tmpdir(), 'lockstep-install-user-'));
   await promisify(execFile)('bash', ['-c', extractShellScript(installation.replaceAll('/home/you', home.path))], {
     cwd: repositoryRoot,
-    env: { ...packageCaches, ...process.env, HOME: home.path },
+    // This suite has no network, and pnpm would wait for the registry to verify the build's shortened lock file.
+    env: { ...packageCaches, ...process.env, HOME: home.path, pnpm_config_offline: 'true' },
   });
   // The remaining steps have no network, so the application gets its driver from the checkout.
   const linkDriver = `mkdir node_modules; ln -s '${repositoryRoot}/node_modules/pg' node_modules`;

@@ -83,6 +83,20 @@ it.each([
   expect(seconds).toEqual(expected);
 });
 
+it('sends its first report once a starting service has changed its revision', async () => {
+  const seconds: number[] = [];
+  let second = 0;
+  const send = createReportSender(
+    async () => void seconds.push(second),
+    () => (second + 60) * 1_000,
+  );
+  for (const revision of [undefined, '', 'first', 'first', 'second']) {
+    const services = [{ name: 'orders', version: 1, ready: false, error: '', revision }];
+    await send({ agent_version: '1', services }, ++second * 1_000, new AbortController().signal);
+  }
+  expect(seconds).toEqual([5]);
+});
+
 it('sends only the ID of an unchanged report, and the whole report if the server has another', async () => {
   const sent: unknown[] = [];
   let storedId: unknown;

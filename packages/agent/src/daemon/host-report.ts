@@ -110,12 +110,17 @@ export function createReportSender(
   // A fleet with changing errors must not flood the log.
   let nextMs = 0;
   let startMs: number | undefined;
+  const firstRevisions = new Map<string, string>();
+  /** A rollout's status omits a host without a report, so a change ends the wait for the start. */
+  const hasChangedRevision = ({ name, revision = '' }: HostReport['services'][number]): boolean =>
+    revision !== '' && firstRevisions.getOrInsert(name, revision) !== revision;
   return async ({ services, ...rest }, nowMs, signal) => {
     const checkAtMs = nowMs + hostReportCheckIntervalMs;
     // One report covers the start of all services.
     startMs ??= nowMs;
     const waitMs = services.some(({ error }) => error !== '') ? firstErrorReportWaitMsMax : hostReportIntervalMs;
-    if (nowMs < startMs + waitMs && services.some(({ ready, error }) => !ready && error === '')) return checkAtMs;
+    const isStarting = nowMs < startMs + waitMs && services.some(({ ready, error }) => !ready && error === '');
+    if (isStarting && !services.some(hasChangedRevision)) return checkAtMs;
     startMs = -Infinity;
     const report = { ...rest, services: services.map((one) => ({ ...one, error: shortenError(one.error) })) };
     // Each denial has a new ID, which would make every retry a change.
