@@ -8,7 +8,7 @@ import { CopyButton } from './masked-value.tsx';
 
 /**
  * Leads to the oldest unsaved input on another page, or discards it. After the return, the input can be copied or
- * discarded, because its page may no longer show the form, as when its object was deleted or temporary access has ended.
+ * discarded, because its page may no longer show the form, as when its object was deleted.
  */
 export function UnfinishedInput(): JSX.Element | null {
   const { drafts, notify } = useContext(DraftContext);

@@ -7,7 +7,7 @@ import { useReport } from './use-report.ts';
 const namedHoldersMax = 10;
 const notAllowed = 'Your policies do not allow listing its holders.';
 
-/** Sentence that names who has a policy or a group. Unlike the impact check, it includes those who have never used it. */
+/** Sentence that names who has a policy or a group. Unlike the impact check, it includes those who never used it. */
 export function PolicyHolders({ path }: { readonly path: string }): JSX.Element {
   return canReadReport(useSession().permissions, 'principal') ? <Holders path={path} /> : <>{notAllowed}</>;
 }
