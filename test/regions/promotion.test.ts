@@ -248,13 +248,13 @@ test('failback lists the lost writes without values, and repeats the revocations
   const { out, err } = await failBack('-dry-run');
   expect(out, err).toMatch(/secret\/ +secretWritten "lost"/);
   expect(out).toMatch(/mountClosed "(auth\/)?userpass\/"[^]*NOT repeated/);
-  expect(out).toContain('to repeat: 7.');
+  expect(out).toContain('to repeat: 8.');
   expect(out).not.toMatch(/plugh|WARNING/);
   expect((await logIn()).status).toBe(200);
   const lookUp = async (token: string): Promise<number> =>
     (await west.call('GET', 'auth/token/lookup-self', { token })).status;
   expect([await lookUp(old.contained), await lookUp(old.lostContained)]).toEqual([403, 200]);
-  for (const count of [7, 0])
+  for (const count of [8, 0])
     expect(JSON.parse((await failBack('-format=json')).out)).toMatchObject({ repeated_facts: count, rejoins: true });
   expect((await logIn()).status).toBe(400);
   expect(await lookUp(old.lostContained)).toBe(403);
