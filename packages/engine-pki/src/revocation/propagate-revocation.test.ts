@@ -93,3 +93,40 @@ test('a rotating CA stops, and replaces itself without waiting for its next poll
   expect(leaf.chain[0]).not.toBe(certificate);
   space.verify(leaf, await readRoots(root));
 });
+
+test('stops the other mounts that have a CA, when a rotating child has its parent revoke it', async () => {
+  const space = new TestNamespace();
+  const root = await space.mountRoot();
+  const child = space.mount('child');
+  const request = { common_name: 'Shared', key_type: 'ec' };
+  const generated = getReplyData(await child.request('write', 'intermediate/generate/exported', request));
+  const certificate = await signCa(root, getStringField(generated, 'csr'));
+  await child.request('write', 'intermediate/set-signed', { certificate });
+  await root.request('write', 'delegations/child', { mount: 'child', common_name: 'Shared', max_ttl: '240h' });
+  await child.request('write', 'config/rotation', { enabled: true, ttl: '240h', parent: 'root' });
+  const copy = space.mount('copy');
+  await copy.request('write', 'config/ca', {
+    pem_bundle: `${getStringField(generated, 'private_key')}\n${certificate}`,
+  });
+  await writeWebRole(copy, 1);
+  await issueLeaf(copy);
+
+  await child.request('write', 'rotation/taint', { issuer_ref: 'default', grace_period: '1h' });
+  await space.pass(1000);
+  await issueLeaf(copy);
+  await space.pass(3_600_000);
+  await expect(issueLeaf(copy)).rejects.toThrow(refusal);
+});
+
+test("does not report a revocation by a mount that has imported the signer's certificate again", async () => {
+  const space = new TestNamespace();
+  const root = await space.mountRoot();
+  const child = await mountSigned(space, 'child', root);
+  const other = space.mount('other');
+  const bundle = { pem_bundle: (await readRoots(root))[0] };
+  const { data } = await other.request('write', 'issuers/import/cert', bundle);
+  await other.request('write', 'revoke', { certificate: child.certificate });
+  await other.request('delete', `issuer/${getImportedId(data)}`);
+  await other.request('write', 'issuers/import/cert', bundle);
+  expect(await read(child.mount, 'rotation')).not.toHaveProperty('issuer_revoked_by');
+});

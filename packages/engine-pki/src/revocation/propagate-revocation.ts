@@ -1,12 +1,9 @@
 // Records the revocation of a CA's certificate in the issuers that have it, in every PKI mount of the namespace and in
-// the same transaction. Issuance then reads only its own issuer's record. A mount does not know which one holds a CA
-// that it has signed, so it asks each.
+// the same transaction. Issuance then reads only its own issuer's record.
 //
 // The CAs further below are only reported (`findRevokingMount`). A revocation is permanent, and they become valid again
 // when their signer's key gets a new certificate.
-import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import * as oids from '@lockstep/x509/oids';
@@ -16,10 +13,8 @@ import { addRevocationEvents } from '../events/certificate-events.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { loadIssuers } from '../issuers/issuer-chains.ts';
 import { findIssuerById } from '../issuers/load-issuer.ts';
+import { revokeInOtherMounts } from './revoke-in-other-mounts.ts';
 import { decideIssuerRevocations, selectIssuers } from './revoked-issuers.ts';
-
-/** Maximum size of the other mounts' facts, so that a child cannot make its revocation too large to commit. */
-const childFactBytesMax = 256 * 1024;
 
 /** Completes a handler's decision with the events of its revocations, and with their effect on issuers. */
 export function withRevocationEffects<Values>(
@@ -46,37 +41,13 @@ async function propagateRevocation(call: Call, decision: Decision<PkiFact>): Pro
   );
   const unchanged = (await loadIssuers(call.state)).filter(({ id }) => !changedIds.has(id));
   const own = decideIssuerRevocations(selectIssuers(unchanged, certificates), call.now);
-  const childFacts = await collectChildFacts(call, certificates);
+  const childFacts = await revokeInOtherMounts(call, certificates);
   return {
     ...decision,
     facts: [...facts, ...(own.facts ?? [])],
     events: [...events, ...(own.events ?? [])],
     ...(childFacts.length > 0 && { parentFacts: [...parentFacts, ...childFacts] }),
   };
-}
-
-/** Skips a mount that fails or exceeds the limit, because no child may prevent a revocation. */
-async function collectChildFacts(
-  { delegation }: Call,
-  certificates: readonly string[],
-): Promise<readonly ParentFact[]> {
-  const data = { certificates };
-  let remainingBytes = childFactBytesMax;
-  const byMount = await mapYielding(delegation.listPeers(), async (path) => {
-    try {
-      const answer = await delegation.send(path, { operation: 'read', path: 'delegation/has-issuers', data });
-      if (answer.data['hasIssuers'] !== true) return [];
-      const { facts } = await delegation.send(path, { operation: 'write', path: 'delegation/revoke-issuers', data });
-      const bytes = facts.reduce((sum, { fact }) => sum + fact.length, 0);
-      if (bytes > remainingBytes) return [];
-      remainingBytes -= bytes;
-      return facts;
-    } catch (error) {
-      if (error instanceof LockstepError) return [];
-      throw error;
-    }
-  });
-  return byMount.flat();
 }
 
 /** Returns the CA certificates that the facts revoke, and that a key of this mount has signed. */

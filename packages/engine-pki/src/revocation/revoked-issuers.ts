@@ -1,4 +1,4 @@
-// Revokes the issuers of a mount whose certificates their signer has revoked. `propagate-revocation.ts` asks for that.
+// Revokes the issuers of a mount whose certificates their signer has revoked. `revokeInOtherMounts` asks for that.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { getStringArrayField, type JsonObject } from '@lockstep/contract/json';
 import { ignoreConflicts } from '@lockstep/contract/read-set';

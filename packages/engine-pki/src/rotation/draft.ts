@@ -10,6 +10,8 @@ import { type IssuerEntry, loadIssuers } from '../issuers/issuer-chains.ts';
 import { findIssuer, parseIssuerRecord } from '../issuers/load-issuer.ts';
 import { caKeyStorageKey, rotationStorageKey } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
+import { revokeInOtherMounts } from '../revocation/revoke-in-other-mounts.ts';
+import { encodeCertificate } from './parent-issuers.ts';
 import { readRotationConfig, readRewoundRotationState } from './records.ts';
 import { encodeRotationState, type RotationState } from './state.ts';
 
@@ -34,6 +36,8 @@ export class RotationDraft {
   #currentId: string | undefined;
   readonly #facts: PkiFact[] = [];
   readonly #parentFacts: ParentFact[] = [];
+  /** The certificates that the parent revokes with this draft. */
+  readonly #revokedAtParent: string[] = [];
   readonly #events: EngineEvent[] = [];
 
   constructor(call: Call, config: RotationConfig, issuers: readonly IssuerEntry[]) {
@@ -139,6 +143,17 @@ export class RotationDraft {
     return data;
   }
 
+  /** Has the parent mount revoke an issuer's certificate. The issuer then ends in every other mount that has it. */
+  async revokeAtParent(entry: IssuerEntry): Promise<void> {
+    const certificate = encodeCertificate(entry);
+    const { revoked } = await this.sendToParent({
+      operation: 'write',
+      path: 'delegation/revoke',
+      data: { certificate },
+    });
+    if (revoked === true) this.#revokedAtParent.push(certificate);
+  }
+
   /** Returns the changes. Chains are built here, when all issuers are known. */
   async decide(): Promise<Omit<Decision<PkiFact>, 'reply'>> {
     const deleted = this.#deleted;
@@ -154,9 +169,11 @@ export class RotationDraft {
       this.call.state.rewoundMs(rotationStorageKey) > 0 ||
       this.#facts.some(({ type }) => type === 'issuerAdded' || type === 'issuerUpdated');
     const chains = isChanged ? await buildIssuerDeletionFacts([...chained, ...deleted], deleted) : [];
+    // A mount answers from its stored state, so it is asked only once.
+    const otherFacts = await revokeInOtherMounts(this.call, this.#revokedAtParent);
     return {
       facts: [...this.#facts, ...chains, { type: 'rotationAdvanced', ...encodeRotationState(this.progress) }],
-      parentFacts: this.#parentFacts,
+      parentFacts: [...this.#parentFacts, ...otherFacts],
       events: this.#events,
     };
   }

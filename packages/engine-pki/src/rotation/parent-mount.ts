@@ -13,7 +13,7 @@ import { encodeCertificate, type ParentIssuers, readParentIssuers } from './pare
 import { getLifetime, isCompromised, needsReplacement } from './plan.ts';
 import { requireKeptConstraints } from './rules.ts';
 import type { DelegationTerms } from './serve-child.ts';
-import { revokeAtParent, taintIssuer } from './taint.ts';
+import { taintIssuer } from './taint.ts';
 
 /**
  * Brings a child mount's issuers up to date with its parent, so that the child's chains and trust bundle follow the
@@ -38,7 +38,7 @@ export async function followParent(draft: RotationDraft): Promise<void> {
   for (const entry of ownIssuers) {
     const certificate = encodeCertificate(entry);
     const isRevokedHere = entry.issuer.record.revokedAtMs !== undefined;
-    if (isRevokedHere && parent.revocable.includes(certificate)) await revokeAtParent(draft, entry);
+    if (isRevokedHere && parent.revocable.includes(certificate)) await draft.revokeAtParent(entry);
 
     const trustEndMs = parent.trustEndsMs[certificate];
     if (trustEndMs !== undefined && !isCompromised(draft, entry)) {

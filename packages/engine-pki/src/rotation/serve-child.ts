@@ -42,7 +42,7 @@ export async function handleChildRequest(
   call: Call,
   { path, data, child }: DelegatedRequest & { readonly child: string },
 ): Promise<Decision<PkiFact>> {
-  // These need no delegation, because the sender's key has signed the issuers that they concern.
+  // These need no delegation, because they report revocations that the signer records in the same transaction.
   if (path === 'delegation/has-issuers') return await reportRevokedIssuers(call, data);
   if (path === 'delegation/revoke-issuers') return await revokeIssuers(call, data);
   const { certificates, ttl, csr, certificate } = parseFields(requestFields, data).values;
@@ -152,17 +152,22 @@ async function selectRevoked(call: Call, certificates: readonly string[]): Promi
     const bytes = call.state.get(certificateStorageKey(serial));
     if (bytes === undefined) return false;
     const { revokedAtMs, issuerId } = certificateCodec.decode(bytes);
-    const signer = findIssuerById(call.state, issuerId)?.record;
-    // A mount that has only a copy of the signer cannot revoke for it.
-    return signer?.keyId !== '' && (revokedAtMs ?? signer?.revokedAtMs) !== undefined;
+    return (revokedAtMs ?? findIssuerById(call.state, issuerId)?.record.revokedAtMs) !== undefined;
   });
   if (candidates.length === 0) return [];
-  const { trustEndsMs } = await describeIssuers(call, candidates);
-  return candidates.filter((text) => (trustEndsMs[text] ?? Infinity) <= call.now);
+  const all = await loadIssuers(call.state);
+  const anchored = await findAnchoredIds(await listTrustAnchors(all), all);
+  const revoked = await mapYielding(candidates, async (text) => {
+    const { hasSignerKey, endMs } = await examine(call, all, text, anchored);
+    // A mount that has only a copy of the signer cannot revoke for it.
+    return hasSignerKey && endMs <= call.now ? [text] : [];
+  });
+  return revoked.flat();
 }
 
 interface ChildCertificate {
   readonly certificate: ParsedCertificate;
+  readonly hasSignerKey: boolean;
   /** The time at which it or its signer is revoked, or Infinity. */
   readonly endMs: number;
   /** The issuer whose CRL can list it. Undefined if there is none, or the certificate is already revoked. */
@@ -178,17 +183,18 @@ async function examine(
 ): Promise<ChildCertificate> {
   const certificate = parseCertificate(Buffer.from(text, 'base64'), 'certificate');
   const signers = await findParentIssuers({ id: '', issuer: { certificate } }, issuers);
-  if (signers.length === 0) return { certificate, endMs: Infinity, revokerId: undefined };
+  if (signers.length === 0) return { certificate, hasSignerKey: false, endMs: Infinity, revokerId: undefined };
   const own = signers.filter(({ issuer }) => issuer.record.keyId !== '');
+  const hasSignerKey = own.length > 0;
   const bytes = call.state.get(certificateStorageKey(certificate.serial));
   const stored = bytes === undefined ? undefined : certificateCodec.decode(bytes);
   // An imported revocation has no certificate.
   const isOther = stored !== undefined && stored.certificate.length > 0 && toBase64(stored.certificate) !== text;
   if (!isOther && stored?.revokedAtMs !== undefined)
-    return { certificate, endMs: Math.min(stored.revokedAtMs, call.now), revokerId: undefined };
+    return { certificate, hasSignerKey, endMs: Math.min(stored.revokedAtMs, call.now), revokerId: undefined };
   const replaced = readRewoundRotationState(call).taints.filter((taint) => taint.stage === 'replaced');
   // A taint marks only the issuers with a key, and not their cross certificates.
-  const marked = own.length > 0 ? own : signers;
+  const marked = hasSignerKey ? own : signers;
   // Anyone can certify a revoked CA's key under another root, which must not hide the revocation.
   const anchored = marked.filter(({ id }) => anchoredIds?.has(id));
   const ends = (anchored.length > 0 ? anchored : marked).map(({ id, issuer }) =>
@@ -197,7 +203,7 @@ async function examine(
       : Math.min(issuer.record.revokedAtMs, call.now),
   );
   const revoker = own.find(({ id }) => id === stored?.issuerId) ?? own[0];
-  return { certificate, endMs: Math.max(...ends), revokerId: isOther ? undefined : revoker?.id };
+  return { certificate, hasSignerKey, endMs: Math.max(...ends), revokerId: isOther ? undefined : revoker?.id };
 }
 
 /** Signs a CSR's key with the delegation's subject and constraints. The certificate never outlives its issuer. */

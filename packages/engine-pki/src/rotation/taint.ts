@@ -6,7 +6,6 @@ import { findParentIssuers, type IssuerEntry } from '../issuers/issuer-chains.ts
 import { buildCaRevocationFact } from '../issuers/revoke-issuer.ts';
 import { isRoot } from '../issuers/trust-anchors.ts';
 import type { RotationDraft } from './draft.ts';
-import { encodeCertificate } from './parent-issuers.ts';
 import { hasParentMount } from './records.ts';
 import { findTaint, type Taint } from './state.ts';
 
@@ -89,12 +88,7 @@ export async function revokeTaintedIssuers(draft: RotationDraft): Promise<void> 
 
 export async function revokeIssuer(draft: RotationDraft, entry: IssuerEntry): Promise<void> {
   await revokeInMount(draft, entry);
-  if (hasParentMount(draft.config) && !isRoot(entry)) await revokeAtParent(draft, entry);
-}
-
-export async function revokeAtParent(draft: RotationDraft, entry: IssuerEntry): Promise<void> {
-  const data = { certificate: encodeCertificate(entry) };
-  await draft.sendToParent({ operation: 'write', path: 'delegation/revoke', data });
+  if (hasParentMount(draft.config) && !isRoot(entry)) await draft.revokeAtParent(entry);
 }
 
 async function revokeInMount(draft: RotationDraft, entry: IssuerEntry): Promise<void> {
