@@ -71,14 +71,11 @@ export function startHostReports(context: AgentContext, options: HostReportOptio
   };
   const send = createReportSender(write, () => performance.now() + context.schedule.alignDelayMs(hostReportIntervalMs));
   let dueSinceMs: number | undefined;
-  let wasBusy = false;
   const loop = health.startLoop("report the host's state", async (signal) => {
     if (hasServices() && !deliveries.hasResponse) return Infinity;
     dueSinceMs ??= performance.now();
-    // A workload confirms its trust bundle just after its write, and that report should share the batch.
-    const shouldWait = wasBusy || context.busyDirectories.size > 0;
-    wasBusy = context.busyDirectories.size > 0;
-    if (shouldWait && performance.now() < dueSinceMs + busyReportWaitMsMax) return busyReportCheckIntervalMs;
+    const isBusy = context.busyDirectories.size > 0;
+    if (isBusy && performance.now() < dueSinceMs + busyReportWaitMsMax) return busyReportCheckIntervalMs;
     dueSinceMs = undefined;
     return (await send(getReport(), performance.now(), signal)) - performance.now();
   });

@@ -284,8 +284,10 @@ class RunningWorkload implements StartedWorkload {
     if (needsReload && hasBecomeComplete) this.#firstReloadDeadlineMs = this.#context.now() + firstReloadWaitMsMax;
     const isChanged = rendered.reloadDigest !== this.#delivery?.reloadDigest;
     this.#delivery = { ...rendered, replaced, sequences, pinned };
+    // Without a command, the files are loaded in this turn, so that no report has them as ready but not loaded.
+    if (this.#options.reload === undefined) await this.#reload(signal);
     // An unrelated event must not cut short the backoff of a failing reload command.
-    if (isChanged || rendered.reloadDigest === this.#reloadedDigest) this.#loops.reload?.wake();
+    else if (isChanged || rendered.reloadDigest === this.#reloadedDigest) this.#loops.reload?.wake();
     if (this.#isDelivered()) this.#setReady();
     if (saving.status === 'rejected') throw saving.reason;
     return this.#context.refreshIntervalMs;

@@ -6,8 +6,10 @@ import type { ClientRequest } from 'node:http';
 import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/client';
 import { openAgentContext } from '@lockstep/agent/workload/context';
+import { startWorkload } from '@lockstep/agent/workload/workload';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { createTemporaryFolder } from '../../../support/temporary-folder.ts';
 import { waitUntil } from '../../../support/wait.ts';
 import { findHost, HostMachine } from '../hosts/enrolled-host.fixture.ts';
 import type { SecretsCluster } from './secrets-cluster.fixture.ts';
@@ -96,6 +98,26 @@ test('a host starts ten services with five requests, over one connection beside 
   // A regression would affect every start.
   for (const name of ['web-2', 'web-3']) if (cost.connections > 2) cost = await measure(name);
   expect(cost).toEqual({ requests: 5, connections: 2, logins: 1 });
+});
+
+// Otherwise a host's first report could precede that of its trust bundle, which would need another request.
+test('a workload without a reload command has loaded its files as soon as it is ready', async () => {
+  const folder = createTemporaryFolder('lockstep-workload-');
+  onTestFinished(folder.remove);
+  const context = openAgentContext({ connection: cluster.connection, now: Date.now, log: () => undefined });
+  onTestFinished(context.client.close);
+  const workload = startWorkload(context, {
+    name: 'plain',
+    directory: join(folder.path, 'plain'),
+    stateDirectory: join(folder.path, 'state'),
+    access: { kind: 'agent' },
+    login: { kind: 'own', login: { method: 'token', token: () => cluster.node.rootToken } },
+    files: [],
+    hasTokenFile: true,
+  });
+  onTestFinished(() => workload.stop({ revoke: false }));
+  await workload.ready;
+  expect(workload.getOutcome()).toEqual({ kind: 'reloaded' });
 });
 
 test('a steady host sends fewer than two requests in each refresh interval, and its poll writes one audit line', async () => {
