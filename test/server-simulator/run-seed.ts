@@ -104,9 +104,10 @@ function chooseWorkloads(seed: number, only: RunOptions['only']): typeof workloa
   const due = names.filter((_, at) => at % seedsPerCycle === seed % seedsPerCycle);
   // Sorting by these keys samples by weight, without replacement (Efraimidis and Spirakis, 2006).
   // Each key has its own stream, so a new workload does not change the keys of the others.
-  const drawKey = (name: string, weight: number): number => createRandom('draw', seed, name).exponential(1 / weight);
+  const generateKey = (name: string, weight: number): number =>
+    createRandom('draw', seed, name).exponential(1 / weight);
   const drawn = optionalWorkloads
-    .map(({ name, weight = 1 }) => ({ name, key: due.includes(name) ? 0 : drawKey(name, weight) }))
+    .map(({ name, weight = 1 }) => ({ name, key: due.includes(name) ? 0 : generateKey(name, weight) }))
     .toSorted((a, b) => a.key - b.key);
   const count = Math.max(due.length, isLong(seed) ? 5 : random.pick([1, 2, 3, 3, 3]));
   const chosen = only ?? drawn.slice(0, count).map(({ name }) => name);

@@ -122,7 +122,7 @@ describe('a client that may not read', () => {
     expect(await read()).toEqual([valuesFor('first'), {}]);
   });
 
-  it('keeps the references that hold if it cannot patch either, and is not told of the others', async () => {
+  it('keeps the references that hold if it cannot patch either, and does not learn of the others', async () => {
     capabilities = ['update'];
     expect((await put({ ...valuesFor('first'), FLAG: '' })).warnings).toBeUndefined();
     expect((await read())[1]).toEqual({ URL: references.URL });

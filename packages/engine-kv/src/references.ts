@@ -126,7 +126,7 @@ function requireReadableTargets(call: Call, path: string, before: ReferringSecre
 
 /**
  * Adds the `earlier` references that hold for the written values. Whether one holds confirms a guess of its text, so
- * only a reader is told. A patch would show it too, so a client that may patch but not read keeps none.
+ * only a reader learns that. A patch would show it too, so a client that may patch but not read keeps none.
  */
 function keepHolding(call: Call, path: string, version: NewVersion, earlier: References): NewVersion {
   const mayRead = hasDataCapability(call, path, 'read');

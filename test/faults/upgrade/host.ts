@@ -80,7 +80,7 @@ export class Host implements AsyncDisposable {
     await runCli(agent, ['agent', 'enroll', '--config', this.#configFile, invitation.trim()], {});
   }
 
-  /** Replaces the agent, and waits until the new one has told `node` that its services are ready. */
+  /** Replaces the agent, and waits until the new one has reported to `node` that its services are ready. */
   async restart(build: Build, node: TestNode): Promise<void> {
     await this.#agent?.stop();
     const command = [process.execPath, getCliProgram(build), 'agent', '--config', this.#configFile];

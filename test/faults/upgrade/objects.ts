@@ -34,7 +34,7 @@ export interface ExternalServers {
   readonly ldap: TestLdapServer;
 }
 
-/** The paths that `use` changes and that a restore does not take back: those of a rotated password. */
+/** The paths that `use` changes and that a restore does not undo: those of a rotated password. */
 const keptByRestore = /\/fleet\/database\/static-(?:roles|creds)\/billing$/;
 
 export interface Objects {

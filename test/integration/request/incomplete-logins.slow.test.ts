@@ -206,7 +206,7 @@ describe('a login that awaits MFA', () => {
     await expect(validate(pending)).rejects.toThrow('the user or role has changed');
   });
 
-  test("is not affected by another user, or by a stranger's failed login", async () => {
+  test("is not affected by another user, or by an unauthenticated client's failed login", async () => {
     const { path, logIn, validate } = await createImportedUser();
     const pending = await logIn();
     await write(`${path}/users/bob`, { password_hash: bcryptHash });

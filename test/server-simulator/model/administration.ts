@@ -169,7 +169,7 @@ export async function deleteTenant(model: Model, target: Tenant): Promise<void> 
 
 /** Sends a request that no caller may send below the root namespace, and one that leaves the caller's namespace. */
 export async function intrude(model: Model, random: SeededRandom): Promise<void> {
-  const caller = model.drawToken(random, ({ tenant, uses }) => tenant.path && uses === 0);
+  const caller = model.pickToken(random, ({ tenant, uses }) => tenant.path && uses === 0);
   const other = random.pick(model.tenants.filter((one) => !isWithin(one, caller.tenant)));
   const read = (...paths: string[]) => ({ operation: 'read', path: random.pick(paths) }) as const;
   const creation = `auth/token/create${random.pick(['', '-orphan', '/model'])}`;

@@ -80,7 +80,7 @@ export class Model {
     return valid.length > 0 && random.chance(0.85) ? random.pick(valid) : pickRecent(random, all);
   }
 
-  drawToken(random: SeededRandom, suits: (token: Token) => unknown = () => true): Token {
+  pickToken(random: SeededRandom, suits: (token: Token) => unknown = () => true): Token {
     return this.drawTarget(random, this.tokens.filter(suits));
   }
 

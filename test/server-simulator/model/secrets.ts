@@ -92,12 +92,12 @@ export function createCubbyholeOperation(model: Model): Operation {
     });
   };
   return async (random, id) => {
-    const owner = model.drawToken(random, (one) => one.policies.includes('default'));
+    const owner = model.pickToken(random, (one) => one.policies.includes('default'));
     const tenant = model.drawTenant(random, owner.tenant);
     const value = `cubbyhole-value-${id}`;
     model.world.secrets.add(value);
     await send(owner, tenant, 'write', value);
-    await Promise.all([owner, owner.parent ?? model.drawToken(random)].map((one) => send(one, tenant, 'read')));
+    await Promise.all([owner, owner.parent ?? model.pickToken(random)].map((one) => send(one, tenant, 'read')));
     if (random.chance(0.6) && (await send(owner, tenant, 'delete')).ok) await send(owner, tenant, 'read');
   };
 }

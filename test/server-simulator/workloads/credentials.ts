@@ -112,7 +112,7 @@ function createUses(model: Model): Operations {
   return {
     createTokens: (random) => repeat(2, () => createFamily(model, random)),
     escalate: (random) => escalate(model, random),
-    renewTokens: (random) => repeat(4, () => renewToken(model, random, model.drawToken(random))),
+    renewTokens: (random) => repeat(4, () => renewToken(model, random, model.pickToken(random))),
     renewLeases: async (random) => {
       await repeat(2, () => leases.createLease(model, random));
       await repeat(4, () => leases.renewLease(model, random, model.drawTarget(random, model.leases)));
@@ -120,8 +120,8 @@ function createUses(model: Model): Operations {
     renewPastMaximum: (random) => renewPastMaximum(model, random),
     mixRequests: (random, id) =>
       Promise.all([
-        repeat(3, () => lookUpToken(model, random, model.drawToken(random))),
-        repeat(3, () => readSecret(model, model.drawTenant(random), model.drawToken(random))),
+        repeat(3, () => lookUpToken(model, random, model.pickToken(random))),
+        repeat(3, () => readSecret(model, model.drawTenant(random), model.pickToken(random))),
         readSecret(model, model.drawTenant(random), { ...model.root, token: '' }),
         writeSecret(model, model.drawTenant(random), id),
         leases.listCredentials(model, random),
@@ -141,7 +141,7 @@ function createUses(model: Model): Operations {
     revalidate: (random, id) => revalidate(model, random, id).then(() => revalidate(model, random, id + 0.1)),
     wrap: async (random, id) => {
       await repeat(2, (at) => wrap(model, random, id + at / 10, model.drawTenant(random)));
-      const target = model.drawToken(random, ({ wrapped }) => wrapped);
+      const target = model.pickToken(random, ({ wrapped }) => wrapped);
       await repeat(random.pick([1, 3]), () => unwrap(model, random, target));
     },
     repeatRequest: (random, id) => repeatRequest(model, random, `credentials-${id}`),
@@ -221,7 +221,7 @@ function createChanges(model: Model, retry: Retry): Operations {
       );
     },
     disableEntity: async (random) => {
-      const member = model.drawToken(random, (one) => one.hasEntity && canCreateTokens(one));
+      const member = model.pickToken(random, (one) => one.hasEntity && canCreateTokens(one));
       const { tenant } = member;
       await repeat(2, () => createRandomToken(model, random, member));
       await administration.writeEntity(model, random, tenant, true);
@@ -230,11 +230,11 @@ function createChanges(model: Model, retry: Retry): Operations {
     },
     lock: async (random, id) => {
       const tenant = random.pick(model.tenants.filter(({ isShared }) => !isShared));
-      const draw = () => model.drawToken(random, (one) => one.tenant === tenant);
+      const draw = () => model.pickToken(random, (one) => one.tenant === tenant);
       const wrapping = await wrap(model, random, id, tenant);
       await administration.setLock(model, tenant, true);
       await Promise.all([
-        ...model.tenants.map((one) => readSecret(model, one, model.drawToken(random))),
+        ...model.tenants.map((one) => readSecret(model, one, model.pickToken(random))),
         repeat(3, () => random.pick([lookUpToken, lookUpToken, renewToken])(model, random, draw())),
         repeat(2, () => unwrap(model, random, wrapping)),
       ]);
@@ -250,7 +250,7 @@ function createEnds(model: Model, retry: Retry): Operations {
   const drawAncestor = (random: SeededRandom): Token => {
     const { parent } = drawAny(random);
     const ancestors = [parent, parent?.parent].filter((one) => one !== undefined).filter((one) => one !== model.root);
-    return ancestors.length > 0 ? random.pick(ancestors) : model.drawToken(random);
+    return ancestors.length > 0 ? random.pick(ancestors) : model.pickToken(random);
   };
   return {
     revokeToken: (random) => {

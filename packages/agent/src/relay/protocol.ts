@@ -9,7 +9,7 @@ export interface Protocol {
    * Authenticates a client with the relay's own password. No login to the database precedes that.
    *
    * @returns Undefined if the client wanted no session, and its request is complete.
-   * @throws If the client is refused. It has been told why, where the protocol allows that.
+   * @throws If the client is refused. It has received the reason, where the protocol allows that.
    */
   readonly authenticate: (client: Socket, signal: AbortSignal) => Promise<AuthenticatedClient | undefined>;
   /** Logs in to the database, and disconnects. */

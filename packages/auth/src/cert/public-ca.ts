@@ -13,7 +13,7 @@ const fix = 'set allowed_dns_sans or another allowed_ field to your own names';
 /** Throws `invalid-input` if a role would admit every customer of a public CA, unless the stored role already does. */
 export function requireNamesForPublicCa(role: TrustedCertificate, before: TrustedCertificate | undefined): void {
   if (before?.certificate === role.certificate && !restrictsNames(before)) return;
-  if (admitsStrangers(role))
+  if (admitsOutsiders(role))
     throw new LockstepError('invalid-input', `role "${role.name}" is refused because ${reason}; ${fix}`, {
       field: 'allowed_dns_sans',
     });
@@ -24,12 +24,12 @@ export const publicCaRule: UnsafeSettingRule = {
   path: 'certs/',
   find: (state, name) => {
     const stored = state.get(rolePrefix + name);
-    const isUnsafe = stored !== undefined && admitsStrangers(trustedCertificateCodec.decode(stored));
+    const isUnsafe = stored !== undefined && admitsOutsiders(trustedCertificateCodec.decode(stored));
     return isUnsafe ? [{ field: 'allowed_dns_sans', reason, fix }] : [];
   },
 };
 
-function admitsStrangers(role: TrustedCertificate): boolean {
+function admitsOutsiders(role: TrustedCertificate): boolean {
   if (restrictsNames(role)) return false;
   const roots = listPublicRootSubjects(cacheKey);
   return parseUntrustedCertificates(role.certificate, 'certificate').some(({ ca, issuer }) => ca && roots.has(issuer));

@@ -1,4 +1,4 @@
-// Decides from its name whether strangers may be able to obtain an issuer's tokens.
+// Decides from its name whether outsiders may be able to obtain an issuer's tokens.
 import { isIP } from 'node:net';
 
 /** An issuer at which anyone can open an account, and whose tokens do not differ in `iss` between customers. */
@@ -24,7 +24,7 @@ const githubTenantSubject =
 
 /**
  * GitHub's `job_workflow_ref` is no tenant claim, because any repository can call a public workflow. The user who
- * started a job is none either, because a stranger's repository can run a job for her comment or merge request.
+ * started a job is none either, because any other repository can run a job for her comment or merge request.
  */
 const sharedIssuers: readonly SharedIssuer[] = [
   {

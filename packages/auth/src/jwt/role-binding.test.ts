@@ -77,7 +77,7 @@ test.each<[Raw, Raw]>([
   [unlisted, glob({ account_id: '*' })],
   [unlisted, exact({ aud: 'lockstep', scm_ref: 'main' })],
   [{ jwks_url: 'https://login.microsoftonline.com/common/discovery/keys' }, {}],
-])('refuses a role that admits strangers, in either order of the writes: %#', async (config, role) => {
+])('refuses a role that admits outsiders, in either order of the writes: %#', async (config, role) => {
   const configured = createMount();
   await configure(configured, config);
   await expect(writeRole(configured, role)).rejects.toThrow(/could log in; set bound_subject.*bound_claims/);

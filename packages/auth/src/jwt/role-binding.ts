@@ -35,7 +35,7 @@ const genericClaims: readonly RegExp[] = [
 const sharedMailDomains =
   /@(?:gmail|googlemail|outlook|hotmail|live|icloud|privaterelay\.appleid|(?:appspot|cloudbuild|developer)\.gserviceaccount)\.com$/i;
 
-/** Throws `invalid-input` if a role that is new, or whose binding changes, would admit strangers. */
+/** Throws `invalid-input` if a role that is new, or whose binding changes, would admit outsiders. */
 export function requireRoleBinding(state: ReadableState, role: JwtRole, before: JwtRole | undefined): void {
   const missing = findMissingBinding(readConfig(state), role);
   if (missing === undefined || (before !== undefined && isDeepStrictEqual(getBinding(before), getBinding(role))))
@@ -45,7 +45,7 @@ export function requireRoleBinding(state: ReadableState, role: JwtRole, before: 
   });
 }
 
-/** Throws `invalid-input` if `config` names another issuer, with which an existing role would admit strangers. */
+/** Throws `invalid-input` if `config` names another issuer, with which an existing role would admit outsiders. */
 export async function requireBindingsForConfig({ state }: Pick<Call, 'state'>, config: JwtConfig): Promise<void> {
   const before = readConfig(state);
   if (before !== undefined && isDeepStrictEqual(listLocations(before), listLocations(config))) return;

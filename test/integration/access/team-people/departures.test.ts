@@ -289,10 +289,10 @@ describe('access reports', () => {
     const definition = { owner: 'shop-dev', runs_on: { hosts: 'shop-dev' }, env_from: ['secret/shop/dev/mail'] };
     await lead.write('sys/services/shop-dev-mail', definition);
     const service = await logInOnHost(await enrollHost(lead, 'shop-dev', 'mail-1'), 'shop-dev', 'shop-dev-mail');
-    const stranger = await hire(admin, 'stranger', {}, 'billing');
+    const outsider = await hire(admin, 'outsider', {}, 'billing');
     await admin.write('sys/policies/acl/foreign', { policy: `path "${path}" { capabilities = ["read"] }` });
-    await admin.write('identity/entity/name/stranger', { policies: ['foreign'] });
-    for (const reader of [await hire(lead, 'colleague'), service, stranger]) await reader.read(path);
+    await admin.write('identity/entity/name/outsider', { policies: ['foreign'] });
+    for (const reader of [await hire(lead, 'colleague'), service, outsider]) await reader.read(path);
     await put('shop/dev/mail', { key: 'new' }, member);
 
     const seen = await report(member, path);
@@ -302,9 +302,9 @@ describe('access reports', () => {
     expect(seen.can.items.map(({ principal }) => principal.name)).toEqual(
       expect.arrayContaining(['colleague', 'shop-dev', 'shop-leads']),
     );
-    expect(JSON.stringify(seen)).not.toMatch(/stranger|billing|foreign/);
-    expect(JSON.stringify(await report(admin, path))).toContain('stranger');
-    expect(await member.status('POST', 'sys/access/principal', { body: { name: 'stranger' } })).toBe(404);
+    expect(JSON.stringify(seen)).not.toMatch(/outsider|billing|foreign/);
+    expect(JSON.stringify(await report(admin, path))).toContain('outsider');
+    expect(await member.status('POST', 'sys/access/principal', { body: { name: 'outsider' } })).toBe(404);
   });
 
   test('say whether a reader outside the team has an old version, without naming her', async () => {

@@ -194,7 +194,7 @@ test('a password change waits for MFA, and fails only if an administrator has re
   await root.write('auth/userpass/users/joe/password', { password: 'reset' });
   expect((await validate(outdated)).text).toContain('had no effect');
   const pending = await change('joe', 'reset');
-  expect(await tryLogIn('joe', 'guess-of-a-stranger')).toBe(400);
+  expect(await tryLogIn('joe', 'wrong-password')).toBe(400);
   expect((await validate(pending)).status).toBe(200);
   expect([await tryLogIn('joe', 'reset'), await tryLogIn('joe', password)]).toEqual([400, 200]);
 });
@@ -260,7 +260,7 @@ test('a removal revokes the tokens that an orphan token has created, but spares 
 
 test('a removal ends the wrapped tokens, role tokens and SVIDs of an orphan token, but spares its users', async () => {
   await root.write('auth/token/roles/detached', { orphan: true, allowed_entity_aliases: '*' });
-  const orphan = await (await enrollUser(root, 'founder')).obtainToken('auth/token/create-orphan');
+  const orphan = await (await enrollUser(root, 'creator')).obtainToken('auth/token/create-orphan');
   const wrapping = orphan.with({ headers: { 'X-Vault-Wrap-TTL': '1h' } });
   const token = await wrapping.write('auth/token/create-orphan', {}, 'wrap_info.token');
   const logInWith = (cert: string, name: string) =>
@@ -276,7 +276,7 @@ test('a removal ends the wrapped tokens, role tokens and SVIDs of an orphan toke
     await logInWith(await mintX509(await enrollAppRole(orphan, 'machine'), 'web'), 'svids'),
     await logInWith(await orphan.write('pki/sign/web', { csr: createCsr('web') }, 'data.certificate'), 'pki'),
   ];
-  await root.write('sys/users/founder/remove');
+  await root.write('sys/users/creator/remove');
   for (const client of [...ended, ...spared]) expect(await hasValidToken(client)).toBe(spared.includes(client));
 });
 

@@ -19,7 +19,7 @@ export interface MysqlProtocolOptions {
   readonly password: Secret;
   /** Returns the servers of the newest account. */
   readonly getServers: () => DatabaseServers;
-  /** Receives a failure to connect, which a client that has not authenticated is not told. */
+  /** Receives a failure to connect, which is not reported to a client that has not authenticated. */
   readonly onUnreachable: (error: unknown) => void;
 }
 
