@@ -41,7 +41,7 @@ async function propagateRevocation(call: Call, decision: Decision<PkiFact>): Pro
   );
   const unchanged = (await loadIssuers(call.state)).filter(({ id }) => !changedIds.has(id));
   const own = decideIssuerRevocations(selectIssuers(unchanged, certificates), call.now);
-  const childFacts = await revokeInOtherMounts(call, certificates);
+  const childFacts = await revokeInOtherMounts(call.delegation, certificates);
   return {
     ...decision,
     facts: [...facts, ...(own.facts ?? [])],

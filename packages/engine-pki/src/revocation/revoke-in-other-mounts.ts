@@ -1,5 +1,4 @@
-import type { ParentFact } from '@lockstep/contract/delegation';
-import type { Call } from '@lockstep/contract/engine';
+import type { DelegationClient, ParentFact } from '@lockstep/contract/delegation';
 import { LockstepError } from '@lockstep/contract/errors';
 import { mapYielding } from '@lockstep/contract/work-budget';
 
@@ -14,7 +13,7 @@ const otherFactBytesMax = 256 * 1024;
  * @param certificates - CA certificates that their signer revokes in the same transaction, as DER in base64.
  */
 export async function revokeInOtherMounts(
-  { delegation }: Call,
+  delegation: DelegationClient,
   certificates: readonly string[],
 ): Promise<readonly ParentFact[]> {
   if (certificates.length === 0) return [];

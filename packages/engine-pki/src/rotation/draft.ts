@@ -170,7 +170,7 @@ export class RotationDraft {
       this.#facts.some(({ type }) => type === 'issuerAdded' || type === 'issuerUpdated');
     const chains = isChanged ? await buildIssuerDeletionFacts([...chained, ...deleted], deleted) : [];
     // A mount answers from its stored state, so it is asked only once.
-    const otherFacts = await revokeInOtherMounts(this.call, this.#revokedAtParent);
+    const otherFacts = await revokeInOtherMounts(this.call.delegation, this.#revokedAtParent);
     return {
       facts: [...this.#facts, ...chains, { type: 'rotationAdvanced', ...encodeRotationState(this.progress) }],
       parentFacts: [...this.#parentFacts, ...otherFacts],
