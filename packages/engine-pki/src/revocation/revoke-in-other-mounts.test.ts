@@ -13,7 +13,7 @@ test('skips a mount that fails or whose facts exceed the remaining 256 KiB, and 
       if (operation === 'read') return { data: { hasIssuers: true }, facts: [] };
       const size = kibibytes.get(path);
       if (size === undefined) throw new LockstepError('failed-precondition', 'the mount is damaged');
-      return { data: {}, facts: [{ mount: MountId(1), factVersion: 1, fact: new Uint8Array(size * 1024) }] };
+      return { data: {}, facts: [{ mount: MountId(path), factVersion: 1, fact: new Uint8Array(size * 1024) }] };
     },
   };
   const facts = await revokeInOtherMounts(delegation, ['AA==']);
