@@ -116,6 +116,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/base/command-line',
     'contract/base/duration',
     'contract/base/json',
+    'contract/base/timestamp',
     'contract/field-references',
     'contract/kv-limits',
     'contract/stale-copies',

@@ -1,4 +1,5 @@
 import { durationSecondsMax, tryParseDuration } from '@lockstep/contract/duration';
+import { tryParseDate, tryParseTimestamp } from '@lockstep/contract/timestamp';
 
 /** Completes the message for a time that {@link tryParseQueryTime} rejects. */
 export const queryTimeRule = 'must be like 2026-03-01, 2026-03-01T12:00:00Z or 24h';
@@ -8,9 +9,5 @@ export function tryParseQueryTime(text: string, nowMs: number): number | undefin
   const agoSeconds = tryParseDuration(text.trim());
   if (agoSeconds !== undefined)
     return agoSeconds >= 0 && agoSeconds <= durationSecondsMax ? nowMs - agoSeconds * 1000 : undefined;
-  const [, date] = /^(\d{4}-\d\d-\d\d)(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/.exec(text) ?? [];
-  const ms = Date.parse(text);
-  if (date === undefined || Number.isNaN(ms)) return undefined;
-  // `Date.parse` takes February 31 for a day in March.
-  return new Date(date).toISOString().startsWith(date) ? ms : undefined;
+  return tryParseDate(text) ?? tryParseTimestamp(text);
 }

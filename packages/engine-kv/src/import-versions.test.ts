@@ -64,6 +64,11 @@ test.each([
     pattern: /must be a time/,
   },
   {
+    name: 'a day that the month lacks',
+    versions: { 1: { ...liveVersion(1), created_time: '2026-02-30T12:00:00Z' } },
+    pattern: /must be a time/,
+  },
+  {
     name: 'too many versions',
     versions: Object.fromEntries(
       Array.from({ length: retainedVersionsMax + 1 }, (_, at) => [at + 1, destroyedVersion]),

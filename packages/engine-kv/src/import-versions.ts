@@ -2,6 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { integerField, isObject, objectField, textField, withExactNumbers } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { tryParseTimestamp } from '@lockstep/contract/timestamp';
 import type { Author, ImportedVersion, KvFact } from './facts.generated.ts';
 import { retainedVersionsMax } from './limits.ts';
 import { readMetadata } from './records.ts';
@@ -102,7 +103,7 @@ function parseAuthor(name: string, given: unknown): Author | undefined {
 }
 
 function parseTimestamp(name: string, given: unknown): number {
-  const ms = typeof given === 'string' && /^\d{4}-\d\d-\d\dT/.test(given) ? Date.parse(given) : Number.NaN;
-  if (!(ms >= 0)) throw fieldError(name, 'must be a time such as 2026-01-31T12:00:00Z');
+  const ms = typeof given === 'string' ? tryParseTimestamp(given) : undefined;
+  if (ms === undefined || ms < 0) throw fieldError(name, 'must be a time such as 2026-01-31T12:00:00Z');
   return ms;
 }

@@ -1,6 +1,7 @@
 import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
+import { tryParseDate } from '@lockstep/contract/timestamp';
 import type { KvFact, MetadataPair, MetadataWritten } from './facts.generated.ts';
 import { hasSecret, readKvConfig, readMetadata, readSecretSettings } from './records.ts';
 import { formatSecretMetadata, createNotFoundError } from './replies.ts';
@@ -104,9 +105,8 @@ function parseRotation({
 
 function parseRotationDate(date: string): number {
   if (date === '') return 0;
-  const ms = /^\d{4}-\d\d-\d\d$/.test(date) ? Date.parse(date) : 0;
-  // `Date.parse` turns February 30 into a day in March.
-  if (ms > 0 && new Date(ms).toISOString().startsWith(date)) return ms;
+  const ms = tryParseDate(date);
+  if (ms !== undefined && ms > 0) return ms;
   throw fieldError('rotate_by', 'must be a date such as 2027-03-01');
 }
 

@@ -4,6 +4,7 @@ import type { KeyObject } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { tryParseTimestamp } from '@lockstep/contract/timestamp';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import { mlDsaSeedBytes } from '@lockstep/x509/ml-dsa';
@@ -227,8 +228,8 @@ function parseDurationSeconds(value: unknown): number {
 }
 
 function parseTime(value: unknown): number {
-  const ms = typeof value === 'string' ? Date.parse(value) : Number.NaN;
-  return Number.isSafeInteger(ms) && ms >= 0 ? ms : 0;
+  const ms = typeof value === 'string' ? tryParseTimestamp(value) : undefined;
+  return Math.max(0, ms ?? 0);
 }
 
 function parseVersion(type: KeyType, json: UnknownObject): KeyVersion {

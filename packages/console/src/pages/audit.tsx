@@ -1,3 +1,4 @@
+import { tryParseDate } from '@lockstep/contract/timestamp';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type JsonObject, asObject, asObjectArray, asString, asStringArray } from '../api/fields.ts';
@@ -62,9 +63,8 @@ async function fetchPage(session: Session, query: URLSearchParams, after: string
 
 /** Replaces a date with its local midnight, because the rows show local time and the server reads a date as UTC. */
 function resolveLocalDate(text: string): string {
-  const ms = /^\d{4}-\d\d-\d\d$/.test(text) ? Date.parse(`${text}T00:00`) : Number.NaN;
   // The server refuses a day that the month lacks.
-  return new Date(ms).getDate() === Number(text.slice(8)) ? new Date(ms).toISOString() : text;
+  return tryParseDate(text) === undefined ? text : new Date(`${text}T00:00`).toISOString();
 }
 
 /** Page for searching the audit logs of all nodes. */
