@@ -54,6 +54,8 @@ export interface LeaseGrant {
   /** The maximum lifetime, including renewals; 0 uses the mount's maximum. */
   readonly maxTtlSeconds: number;
   readonly isRenewable: boolean;
+  /** True if only the request's effect uses the credential. The lease is then revoked, and is not in the reply. */
+  readonly endsWithEffect?: true;
   /** The data that `renew` and `revoke` need to identify the credential. Stored encrypted. */
   readonly payload: Uint8Array;
 }

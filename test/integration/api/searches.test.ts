@@ -44,6 +44,15 @@ describe('a search for leases', () => {
   const listIds = async (client: TestClient, query: Record<string, string> = {}): Promise<readonly string[]> =>
     (await readPages(client, path, query)).flatMap((page) => page.leases).map(({ id }) => id);
 
+  test("finds no lease of a role's test after that has finished", async () => {
+    const creation = `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`;
+    await root.write('database/roles/tried', { db_name: 'main', creation_statements: creation });
+    const { body } = await root.call('POST', 'database/try/main/tried', { body: {} });
+    expect(body).toMatchObject({ lease_id: '', data: { success: true } });
+    // The lease would last 120 seconds.
+    await expect.poll(() => listIds(root, { prefix: 'database/try/' }), { timeout: 30_000 }).toEqual([]);
+  });
+
   test('shows nothing that the caller may not list with sudo', async () => {
     expect(await (await root.createToken({ policies: ['default'] })).status('GET', path)).toBe(403);
     const withoutSudo = await grantPolicy(root, 'no-sudo', rule('*', 'read list update'));

@@ -13,8 +13,8 @@ import { generateUser } from './generate-user.ts';
 import type { GeneratedCredential } from './generate-credential.ts';
 
 /**
- * Lease TTL of the temporary account used to test a role. If the test is interrupted, the account is dropped when this
- * lease expires.
+ * Lease TTL of the temporary account used to test a role. The lease is revoked after the test, and expires only if the
+ * node stops before then.
  */
 const roleTestTtlSeconds = 120;
 
@@ -67,7 +67,13 @@ async function testDatabaseRole(
   }
   return {
     facts: [fact],
-    lease: { ttlSeconds: roleTestTtlSeconds, maxTtlSeconds: roleTestTtlSeconds, isRenewable: false, payload },
+    lease: {
+      ttlSeconds: roleTestTtlSeconds,
+      maxTtlSeconds: roleTestTtlSeconds,
+      isRenewable: false,
+      endsWithEffect: true,
+      payload,
+    },
     reply: {},
     effect: async (during) => {
       const statements: string[] = [];

@@ -39,7 +39,7 @@ function formatReport(data: JsonObject): string {
   const verdict =
     data['success'] === true
       ? 'Dynamic credentials work with this database: creation, login, renewal and revocation succeeded.'
-      : 'Dynamic credentials do not work yet: see the failed step. The test account is removed when its lease ends.';
+      : 'Dynamic credentials do not work yet: see the failed step. The cluster removes any test account.';
   return `${[...lines, '', verdict].join('\n')}\n`;
 }
 

@@ -166,7 +166,7 @@ function TestReport({ data }: { readonly data: JsonObject }): JSX.Element {
       <p class={isSuccess ? 'verdict' : 'verdict no'} role="status">
         {isSuccess
           ? 'Dynamic credentials work with this database.'
-          : 'Dynamic credentials do not work yet. The test account is removed when its lease ends.'}
+          : 'Dynamic credentials do not work yet. The cluster removes any test account.'}
       </p>
       <ul class="rows checks">
         {asObjectArray(data['steps']).map(({ step, error, statements }) => (

@@ -215,11 +215,12 @@ function recordLoginUse(runtime: Runtime, admitted: AdmittedRequest, { decision,
 }
 
 function buildCompletion({ decision, grants }: Draft, reply: Reply): Outcome {
+  const delivered = decision.lease?.endsWithEffect === true ? { ...grants, lease: undefined } : grants;
   return {
     kind: 'completed',
-    leased: grants.lease,
+    leased: delivered.lease,
     revision: decision.revision,
-    reply: addCredentialsToReply(reply, grants),
+    reply: addCredentialsToReply(reply, delivered),
   };
 }
 

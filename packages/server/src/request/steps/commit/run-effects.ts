@@ -33,6 +33,7 @@ export async function runEffects(
     // for example by disabling its auth method.
     const returnsData = lease !== undefined || [reply.data, reply.auth, reply.raw].some((part) => part !== undefined);
     if (returnsData) await revalidateRequest(runtime, context, lease?.id);
+    if (lease !== undefined && decision.lease?.endsWithEffect === true) runtime.revokeInBackground(lease);
     return reply;
   } catch (error) {
     if (lease !== undefined && !isLeaseCancelled) runtime.revokeInBackground(lease);
