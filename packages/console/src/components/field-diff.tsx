@@ -11,18 +11,25 @@ interface FieldDiffProps {
   readonly after: JsonObject;
   /** True for values that are not secret. */
   readonly isPublic?: boolean;
+  /** Renders a value, or returns undefined for the default format. */
+  readonly renderValue?: (key: string, value: unknown) => JSX.Element | undefined;
 }
 
 /** Shows the fields in which two objects differ. Secret values are masked until the user reveals them. */
-export function FieldDiff({ title, headings, before, after, isPublic = false }: FieldDiffProps): JSX.Element {
+export function FieldDiff(props: FieldDiffProps): JSX.Element {
+  const { title, headings, before, after, isPublic = false, renderValue } = props;
   const [isShown, setShown] = useState(isPublic);
   const keys = listChangedFields(before, after);
   if (keys.length === 0) return <p class="muted">{title}: none</p>;
-  const renderValue = (fields: JsonObject, key: string): JSX.Element | string => {
+  const renderCell = (fields: JsonObject, key: string): JSX.Element | string => {
     if (!Object.hasOwn(fields, key)) return '–';
     return (
       <>
-        {isShown ? <code class="value">{formatValue(fields[key])}</code> : <span class="dots">•••••</span>}
+        {isShown ? (
+          <code class="value">{renderValue?.(key, fields[key]) ?? formatValue(fields[key])}</code>
+        ) : (
+          <span class="dots">•••••</span>
+        )}
         {fields[key] === '' ? <em>empty</em> : null}
         {typeof fields[key] === 'string' ? null : <em>JSON</em>}
       </>
@@ -50,8 +57,8 @@ export function FieldDiff({ title, headings, before, after, isPublic = false }: 
               <th scope="row" class="mono">
                 {key}
               </th>
-              <td>{renderValue(before, key)}</td>
-              <td>{renderValue(after, key)}</td>
+              <td>{renderCell(before, key)}</td>
+              <td>{renderCell(after, key)}</td>
               <td>{classifyFieldChange(before, after, key)}</td>
             </tr>
           ))}

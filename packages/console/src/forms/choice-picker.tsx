@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { formatValue } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { formatLoginNames, listEntries } from './resources.ts';
@@ -21,6 +22,13 @@ export function useChoices({ choicesPath }: Field): readonly Choice[] | undefine
       const logins = formatLoginNames(entry);
       return { key: entry.key, label: logins === '' ? entry.label : `${entry.label} (${logins})` };
     });
+}
+
+/** Shows a field's stored value with names in place of its IDs. An ID that cannot be listed stays. */
+export function ChoiceLabels({ field, value }: { readonly field: Field; readonly value: unknown }): JSX.Element {
+  const labels = new Map<unknown, string>(useChoices(field)?.map(({ key, label }) => [key, label]));
+  const getLabel = (key: unknown): unknown => labels.get(key) ?? key;
+  return <>{formatValue(Array.isArray(value) ? value.map(getLabel) : getLabel(value))}</>;
 }
 
 interface ChoicePickerProps {

@@ -34,6 +34,12 @@ export function EditStatus<Stored, Input>({ edit, renderChanges }: EditStatusPro
               Replace the newer change
             </label>
           )}
+          {conflict.mayBeReplaced === true ? (
+            <label key={conflict.after} class="option">
+              <input type="checkbox" required />
+              Save to the object that now has this name
+            </label>
+          ) : null}
         </section>
       )}
       {isRestored || conflict !== undefined ? (

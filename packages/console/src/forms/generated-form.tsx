@@ -19,12 +19,14 @@ import {
   type Input,
   pickReadableValues,
 } from './draft.ts';
+import { ChoiceLabels } from './choice-picker.tsx';
 import { FieldControl } from './field-control.tsx';
 import { type Field, formatLabel, type FormSchema } from './schema.ts';
 import { type Precondition, type Seen, type SeenState, unknownState } from '../api/precondition.ts';
 import { FieldDiff } from '../components/field-diff.tsx';
 import { EditStatus } from './edit-status.tsx';
 import { mergeDraft, pickTheirValues } from './merge-draft.ts';
+import { hasHiddenChange, isOtherObject } from './object-identity.ts';
 import { type EditSource, useEdit } from './use-edit.ts';
 
 export interface FormValues {
@@ -92,10 +94,10 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
     keepNewer: savedMessage === undefined ? undefined : keepNewer,
     toInput: (): FormInput => ({ name: nameField?.value ?? '', choice: '', draft: presets, typed: {} }),
     merge: (base, input, latest) => {
-      if (typeof base['id'] === 'string' && base['id'] !== latest['id'])
+      if (isOtherObject(form, base, latest))
         throw new Error('Not saved: another object now has this name. The one that you edited was renamed or deleted.');
       const merged = mergeDraft(form, base, input.draft, latest);
-      return { ...merged, input: { ...input, draft: merged.input } };
+      return { ...merged, input: { ...input, draft: merged.input }, mayBeReplaced: hasHiddenChange(base, latest) };
     },
   });
   const { name, choice, draft, typed } = edit.input;
@@ -146,6 +148,10 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
       />
     );
   };
+  const renderValue = (key: string, value: unknown): JSX.Element | undefined => {
+    const field = form.fields.find((one) => one.name === key && one.choicesPath !== '');
+    return field && <ChoiceLabels field={field} value={value} />;
+  };
   const isFirst = (field: Field): boolean =>
     field.isCommon || field.name in presets || needsSecretAgain(form, field, stored);
   const others = fields.filter((field) => !isFirst(field));
@@ -194,6 +200,7 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
               headings={['Before', 'Now']}
               before={pickReadableValues(form, before)}
               after={pickTheirValues(form, before, after)}
+              renderValue={renderValue}
               isPublic
             />
           )}

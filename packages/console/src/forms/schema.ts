@@ -24,6 +24,8 @@ export interface Field {
   readonly isMultiline: boolean;
   /** True for a flag that cannot be turned off once it is on. Only the form that creates a resource has it. */
   readonly isOneWay: boolean;
+  /** True for a field that keeps its first value until the resource is deleted. */
+  readonly isImmutable?: boolean;
   /** True if an empty string cannot remove a stored value, because the server ignores it or the value is fixed. */
   readonly isKeptIfEmpty?: boolean;
   /** The default value, or undefined if the document does not state one. */
@@ -239,6 +241,7 @@ function parseField(
     onlyIf: field === undefined ? undefined : { field: asString(field), values: asStringArray(values) },
     isMultiline: display['editType'] === 'textarea',
     isOneWay: schema['x-lockstep-immutable'] === 'once-true',
+    isImmutable: schema['x-lockstep-immutable'] === 'always',
     initial: schema['default'],
     creationDefault: asObject(schema['x-lockstep-default'])['value'],
     allowed: asStringArray(schema['enum']),

@@ -15,6 +15,8 @@ export interface Merged<Input> {
   readonly theirs: readonly string[];
   /** Those of them that saving `input` would undo. */
   readonly conflicts: readonly string[];
+  /** True if a conflict has no visible cause, so that the object may have been deleted and created again. */
+  readonly mayBeReplaced?: boolean;
 }
 
 interface EditOptions<Stored, Input> extends EditSource<Stored> {
@@ -38,7 +40,7 @@ export interface Edit<Stored, Input> {
   readonly isDirty: boolean;
   /** Present once a refused save, or the return to unsaved input, has shown that `before` has changed into `after`. */
   readonly conflict:
-    | { readonly before: Stored; readonly after: Stored; readonly conflicts: readonly string[] }
+    | ({ readonly before: Stored; readonly after: Stored } & Pick<Merged<Input>, 'conflicts' | 'mayBeReplaced'>)
     | undefined;
   readonly update: (change: (input: Input) => Input) => void;
   readonly discard: () => void;
@@ -68,14 +70,15 @@ export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edi
     const { input, theirs, ...merged } = merge(base.value, entered, latest.value);
     // The input still replaces what it replaced after an earlier refusal.
     const conflicts = [...new Set([...(conflict?.conflicts ?? []), ...merged.conflicts])];
+    const mayBeReplaced = conflict?.mayBeReplaced === true || merged.mayBeReplaced === true;
     draft.set({
       base: latest,
       input,
-      conflict: { before: conflict?.before ?? base.value, after: latest.value, conflicts },
+      conflict: { before: conflict?.before ?? base.value, after: latest.value, conflicts, mayBeReplaced },
       outdated: options.seen.state,
     });
     setOpened(latest);
-    return { input, theirs, conflicts };
+    return { ...merged, input, theirs, conflicts };
   };
   const mergeRestoredInput = (): void => {
     const restored = draft.get();
@@ -91,7 +94,12 @@ export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edi
   };
   useLayoutEffect(mergeRestoredInput, []);
   const rebase = (latest: Seen<Stored>): never => {
-    const { theirs, conflicts } = mergeWith(latest);
+    const { theirs, conflicts, mayBeReplaced } = mergeWith(latest);
+    if (mayBeReplaced === true)
+      throw new Error(
+        'Not saved: there is a newer change to this, which the form cannot show. ' +
+          'It may have a new password or other secret, or may have been deleted and created again.',
+      );
     const outcome =
       conflicts.length === 0
         ? 'The form now has that change and your input'
