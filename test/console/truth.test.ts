@@ -20,7 +20,7 @@ browserTest("shows the server's warning about a shortened certificate", async ({
   await page.keyboard.press('Enter');
   const dialog = page.getByRole('dialog', { name: 'Certificate issued' });
   expect(await dialog.getByRole('region', { name: 'Warnings' }).innerText()).toContain('720h');
-  // The warning stays in other dialogs, so it must name its own request.
+  // The warning stays on other pages, so it must name its own request.
   expect(await dialog.getByRole('region', { name: 'Warnings' }).innerText()).toContain('pki/issue/web');
 });
 

@@ -3,12 +3,13 @@ import {
   buildKvApiPath,
   buildKvPolicyPath,
   type KvMount,
+  kvTypes,
   listGrantedNames,
   listKvMounts,
   listSecretFolder,
-  parseKvMounts,
   readSecret,
 } from './kv.ts';
+import { listManagedMounts } from './mounts.ts';
 import { hasStatus } from './request.ts';
 import type { Session } from './session.ts';
 
@@ -95,15 +96,9 @@ export async function findSecrets(
 
 /** Returns false if the token may not list all mounts. */
 async function includesAllMounts(session: Session, mounts: readonly KvMount[], signal: AbortSignal): Promise<boolean> {
-  if (!session.permissions.can('sys/mounts', 'read')) return false;
+  const { mounts: all, isComplete } = await listManagedMounts(session, 'secret', signal);
   const paths = new Set(mounts.map(({ path }) => path));
-  try {
-    const { data } = await session.request('sys/mounts', { signal });
-    return parseKvMounts(data).every(({ path }) => paths.has(path));
-  } catch (error) {
-    if (hasStatus(error, 403)) return false;
-    throw error;
-  }
+  return isComplete && all.every(({ path, type }) => paths.has(path) || !kvTypes.includes(type));
 }
 
 /** Removes what comes with a pasted path: the spaces around it, and a leading `/` or `/v1/`. */

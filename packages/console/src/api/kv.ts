@@ -25,17 +25,14 @@ export interface SecretVersion {
   readonly author: { readonly name: string; readonly entityId: string };
 }
 
+/** The values of `Mount.type` that store KV secrets. */
+export const kvTypes: readonly string[] = ['kv', 'kv-v2', 'generic'];
+
 export async function listKvMounts(session: Session, signal?: AbortSignal): Promise<readonly KvMount[]> {
   const { data } = await session.request('sys/internal/ui/mounts', { signal });
-  return parseKvMounts(asObject(data['secret']));
-}
-
-/** Selects the KV mounts of a response that has each mount under its path. */
-export function parseKvMounts(byPath: JsonObject): readonly KvMount[] {
-  return Object.entries(byPath).flatMap(([path, info]) => {
+  return Object.entries(asObject(data['secret'])).flatMap(([path, info]) => {
     const mount = asObject(info);
-    const type = asString(mount['type']);
-    if (type !== 'kv' && type !== 'generic') return [];
+    if (!kvTypes.includes(asString(mount['type']))) return [];
     const isVersioned = asString(asObject(mount['options'])['version']) === '2';
     return [{ path: path.replace(/\/$/, ''), description: asString(mount['description']), isVersioned }];
   });

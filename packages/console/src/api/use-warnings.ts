@@ -5,6 +5,7 @@ import type { Requester } from './request.ts';
 import type { Session } from './session.ts';
 
 interface ServerWarning {
+  /** Empty for the warning of a login. */
   readonly path: string;
   readonly text: string;
   /** True for the warning of a change, which stays when the change opens another page. */
@@ -12,8 +13,8 @@ interface ServerWarning {
 }
 
 export interface WarningLog {
-  /** `change` is the path of the write that a warning concerns, or empty for a read or a login. */
-  readonly items: readonly { readonly change: string; readonly text: string }[];
+  /** Oldest first. Several may have the same text. */
+  readonly items: readonly ServerWarning[];
   /** Removes the warnings of changes, or those of reads. */
   readonly clear: (source: 'changes' | 'reads') => void;
 }
@@ -50,11 +51,7 @@ export function useWarnings({
   );
   const log = useMemo<WarningLog>(
     () => ({
-      items: [
-        ...new Map(
-          warnings.map(({ path, text, isLasting }) => [text, { change: isLasting ? path : '', text }]),
-        ).values(),
-      ],
+      items: warnings,
       clear: (source) => setWarnings((all) => all.filter(({ isLasting }) => isLasting !== (source === 'changes'))),
     }),
     [warnings],

@@ -1,11 +1,10 @@
 import type { ProposedChange } from '@lockstep/reports/access-reports';
 import type { ComponentChildren, JSX } from 'preact';
-import { useContext, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { ImpactCheck } from '../reports/impact.tsx';
 import { ActionForm, Dialog, TextField } from './forms.tsx';
 import { isStale } from '../api/request.ts';
 import { toApiError } from '../api/use-query.ts';
-import { WarningContext } from '../api/use-warnings.ts';
 import { reloadPage } from '../router.ts';
 
 interface ConfirmProps {
@@ -28,15 +27,9 @@ interface ConfirmProps {
 /** Button that asks before it acts. `name` tells screen readers what it acts on. */
 export function ConfirmButton({ name, ...props }: ConfirmProps & { readonly name?: string }): JSX.Element {
   const [isOpen, setOpen] = useState(false);
-  const { clear } = useContext(WarningContext);
-  const open = (): void => {
-    // In the dialog, an earlier change's warning would seem to concern this object.
-    clear('changes');
-    setOpen(true);
-  };
   return (
     <>
-      <button type="button" class="quiet" aria-label={name && `${props.label} ${name}`} onClick={open}>
+      <button type="button" class="quiet" aria-label={name && `${props.label} ${name}`} onClick={() => setOpen(true)}>
         {props.label}
       </button>
       {isOpen ? <ConfirmDialog {...props} onClose={() => setOpen(false)} /> : null}

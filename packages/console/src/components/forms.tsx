@@ -108,10 +108,12 @@ interface DialogProps {
   readonly onClose: () => void;
   readonly children: ComponentChildren;
   readonly isWide?: boolean;
+  /** True if it shows the result of the latest action. Other dialogs omit the warnings of earlier changes. */
+  readonly isResult?: boolean;
 }
 
 /** Native modal dialog, which traps focus, closes on Escape and hides the page from screen readers. */
-export function Dialog({ title, onClose, children, isWide = false }: DialogProps): JSX.Element {
+export function Dialog({ title, onClose, children, isWide = false, isResult = false }: DialogProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   useLayoutEffect(() => {
@@ -128,7 +130,7 @@ export function Dialog({ title, onClose, children, isWide = false }: DialogProps
   return (
     <dialog ref={dialog} class={isWide ? 'wide' : undefined} aria-labelledby={id} onClose={close}>
       <h2 id={id}>{title}</h2>
-      <ServerWarnings />
+      <ServerWarnings omitsEarlierChanges={!isResult} />
       {children}
     </dialog>
   );

@@ -34,7 +34,7 @@ export function OnlyCopyDialog({ title, fileName, text, onClose, children }: Onl
   };
   const isAsking = closeCount > 0 && !isDownloaded;
   return (
-    <Dialog title={title} onClose={close}>
+    <Dialog title={title} onClose={close} isResult>
       {children}
       <div class="buttons">
         <button type="button" onClick={close}>

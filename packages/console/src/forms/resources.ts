@@ -144,11 +144,13 @@ export async function listEntries(
   signal?: AbortSignal,
 ): Promise<readonly ListEntry[]> {
   if (path === 'sys/auth')
-    return Object.entries((await request(path, { signal })).data).map(([label, info]) => ({
-      key: asString(asObject(info)['accessor']),
-      label,
-      info: asObject(info),
-    }));
+    return Object.entries((await request(path, { signal })).data)
+      .filter(([, info]) => asObject(info)['closing'] !== true)
+      .map(([label, info]) => ({
+        key: asString(asObject(info)['accessor']),
+        label,
+        info: asObject(info),
+      }));
   try {
     const { data } = await request(encodePath(path), { query: { list: 'true' }, signal });
     const entries = asStringArray(data['keys']).map((key) => {

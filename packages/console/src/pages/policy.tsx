@@ -20,7 +20,7 @@ import { EditStatus } from '../forms/edit-status.tsx';
 import { useDiscardDrafts } from '../forms/use-draft.ts';
 import { useEdit } from '../forms/use-edit.ts';
 import { findLineChange, mergePolicy } from '../forms/merge-policy.ts';
-import { PolicyHolders } from '../reports/policy-holders.tsx';
+import { Holders } from '../reports/holders.tsx';
 
 const policyTemplate = 'path "secret/data/team/*" {\n  capabilities = ["read"]\n}\n';
 
@@ -79,8 +79,8 @@ export function PolicyHeader({ name, policy, current }: PolicyHeaderProps): JSX.
               navigate(buildLink('access'));
             }}
           >
-            <PolicyHolders path={path} /> Tokens with this policy keep its name but immediately lose the permissions
-            that it grants, and are no longer denied what it denies. This cannot be undone.
+            <Holders path={path} /> Tokens with this policy keep its name but immediately lose the permissions that it
+            grants, and are no longer denied what it denies. This cannot be undone.
           </ConfirmButton>
         )}
       </header>

@@ -8,8 +8,8 @@ import {
 import { diagnoseLeases, diagnoseSnapshots } from '@lockstep/reports/health/checks';
 import type { HealthFinding } from '@lockstep/reports/health/finding';
 import { ignoreStatus, listIssuers, parseRotation } from '../../api/issuers.ts';
-import { asNumber, asObject, asObjectArray, asString } from '../../api/fields.ts';
-import { type Mount, trimSlashes } from '../../api/mounts.ts';
+import { asNumber, asObjectArray, asString } from '../../api/fields.ts';
+import { listManagedMounts, type Mount } from '../../api/mounts.ts';
 import type { Permissions } from '../../api/permissions.ts';
 import { encodePath, type Requester } from '../../api/request.ts';
 import type { Session } from '../../api/session.ts';
@@ -107,13 +107,10 @@ export function summarizeFindings(
 }
 
 async function checkAuthorities(request: Requester, nowMs: number, session: Session): Promise<Finding> {
-  const seesAll = session.permissions.can('sys/mounts', 'read');
-  const mounts = seesAll
-    ? Object.entries((await request('sys/mounts')).data).map(([path, info]) => ({
-        path: trimSlashes(path),
-        type: asObject(info)['type'],
-      }))
-    : session.mounts;
+  const listed = await listManagedMounts({ request, permissions: session.permissions }, 'secret');
+  const seesAll = listed.isComplete;
+  // The session's list omits the public mounts that the token cannot use.
+  const mounts = seesAll ? listed.mounts : session.mounts;
   const all = mounts.flatMap(({ path, type }) =>
     type === 'pki' || type === 'spiffe' ? ({ path, type } as const) : [],
   );

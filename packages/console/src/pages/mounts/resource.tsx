@@ -14,7 +14,7 @@ import { ResponseFields } from '../../components/response-fields.tsx';
 import { ResourceForm } from '../../forms/resource-form.tsx';
 import { getResourcePath, readDeletedEntries, type ResourceRef, readSeenResource } from '../../forms/resources.ts';
 import { capitalize, isPrincipalType } from '../../forms/schema.ts';
-import { PolicyHolders } from '../../reports/policy-holders.tsx';
+import { Holders } from '../../reports/holders.tsx';
 import { keepPageOpen, navigate } from '../../router.ts';
 import { ObjectTabs } from '../inventory/object-tabs.tsx';
 import { DerivedNotice } from '../services/derived-notice.tsx';
@@ -230,7 +230,7 @@ function DeleteButton({ mount, resource, title, seen, onDeleted }: Omit<ActionsP
       {path.startsWith('identity/group/') ? (
         <>
           {' '}
-          <PolicyHolders path={path} />
+          <Holders path={path} />
         </>
       ) : null}
       {ownerKind === undefined ? null : <AliasHolder kind={ownerKind} alias={seen.value} />}
@@ -251,7 +251,7 @@ function ResultDialog(props: Result & { readonly onClose: () => void }): JSX.Ele
   const { barcode, ...fields } = response.data;
   if (isRepeatable || Object.keys(fields).length === 0)
     return (
-      <Dialog title={title} onClose={onClose}>
+      <Dialog title={title} onClose={onClose} isResult>
         {outcome === '' ? null : <p role="status">{outcome}</p>}
         {isRepeatable ? <ResponseFields data={fields} /> : null}
         <button type="button" onClick={onClose}>

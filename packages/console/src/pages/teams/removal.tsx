@@ -37,7 +37,7 @@ interface RemovalProps {
 /** Shows the outcome of a removal, and what to replace and review. */
 export function RemovalDialog({ team, removal, onClose }: RemovalProps): JSX.Element {
   return (
-    <Dialog title={describeOutcome(team, removal)} onClose={onClose}>
+    <Dialog title={describeOutcome(team, removal)} onClose={onClose} isResult>
       {listEffects(removal).map((effect) => (
         <p key={effect}>{effect}</p>
       ))}

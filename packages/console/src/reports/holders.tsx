@@ -8,11 +8,11 @@ const namedHoldersMax = 10;
 const notAllowed = 'Your policies do not allow listing its holders.';
 
 /** Sentence that names who has a policy or a group. Unlike the impact check, it includes those who never used it. */
-export function PolicyHolders({ path }: { readonly path: string }): JSX.Element {
-  return canReadReport(useSession().permissions, 'principal') ? <Holders path={path} /> : <>{notAllowed}</>;
+export function Holders({ path }: { readonly path: string }): JSX.Element {
+  return canReadReport(useSession().permissions, 'principal') ? <ReportedHolders path={path} /> : <>{notAllowed}</>;
 }
 
-function Holders({ path }: { readonly path: string }): JSX.Element {
+function ReportedHolders({ path }: { readonly path: string }): JSX.Element {
   const query = useReport('principal', { name: path, limit: namedHoldersMax });
   if (query.kind === 'loading') return <>Looking up its holders …</>;
   if (query.kind === 'failed')
