@@ -449,3 +449,57 @@ test("a team's page counts the open requests for other access", async () => {
   await logIn(page, node.rootToken);
   await page.getByRole('link', { name: '1 open request for other access' }).waitFor();
 });
+
+test('the removal of a lead says whether she is the last one', async () => {
+  const page = await openNewTeam('solo', () => invite(node.client, 'invited-lead', { lead: true }, 'solo'));
+  const readQuestion = async (name: string): Promise<string> => {
+    await press(page, `Remove ${name}`);
+    const text = await page.getByRole('dialog').innerText();
+    await press(page, 'Cancel');
+    return text;
+  };
+  expect(await readQuestion('solo-lead')).toContain('last lead');
+  expect(await readQuestion('invited-lead')).not.toContain('last lead');
+  await hire(node.client, 'second-lead', { lead: true }, 'solo');
+  await page.reload();
+  expect(await readQuestion('solo-lead')).not.toContain('last lead');
+});
+
+test('the cards follow a change of the team behind an open dialog', async () => {
+  const page = await openNewTeam('mill', async () => undefined);
+  await page.getByRole('button', { name: 'Add a person' }).waitFor();
+  await page.clock.install();
+  await page.reload();
+  await press(page, 'Add a person');
+  await page.getByRole('textbox', { name: 'Name' }).fill('typed');
+  const card = page.locator('.team-environments [aria-label=dev]');
+  expect(await card.innerText()).toContain('Open');
+  await node.client.write('sys/teams/mill', { environments: { dev: {} } });
+  await page.clock.fastForward(30_000);
+  await card.getByText('Protected').waitFor();
+  expect(await page.getByRole('textbox', { name: 'Name' }).inputValue()).toBe('typed');
+});
+
+test('"Add a person" asks for what the CLI takes as an option', async () => {
+  const page = await openNewTeam('dock', async () => {
+    await node.client.write('sys/teams/yard', {});
+    await hire(await hire(node.client, 'yard-lead', { lead: true }, 'yard'), 'noa', {}, 'yard');
+    const mount_accessor = await node.client.read('sys/auth/jwt', 'data.accessor');
+    await node.client.write('identity/entity-alias', { name: 'ole', mount_accessor });
+  });
+  for (const [name, refusal, label, value] of [
+    ['noa', 'invited by a lead of the team "yard"', 'Inviting team', 'yard'],
+    ['ole', 'in use at auth/jwt', 'Auth mount', 'jwt'],
+  ] as const) {
+    await press(page, 'Add a person');
+    await page.getByRole('textbox', { name: 'Name' }).fill(name);
+    await press(page, 'Add');
+    const message = await page.getByRole('dialog').getByRole('alert').innerText();
+    expect(message).toContain(refusal);
+    expect(message).not.toContain('--');
+    await page.getByLabel(label).fill(value);
+    await press(page, 'Add');
+    await page.getByRole('dialog', { name: `Added ${name}` }).waitFor();
+    await press(page, 'Done');
+  }
+});

@@ -85,6 +85,10 @@ export type ErrorSubcode =
   | 'clock-step'
   /** `failed-precondition`: the request would change another system, which waits for `lockstep lease resume`. */
   | 'paused'
+  /** `failed-precondition`: the lead of another team has invited the person, so `invited_by` must name that team. */
+  | 'needs-invited-by'
+  /** `failed-precondition`: `auth_mount` must say at which mount the person logs in. */
+  | 'needs-auth-mount'
   /** `precondition-unmet`: the result of a read that the write names has changed. */
   | 'stale'
   /** `precondition-unmet`: the write only creates, and its object exists. */

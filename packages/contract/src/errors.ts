@@ -54,6 +54,8 @@ export const errorTable = {
  * - `overloaded`: the node shed the request before starting it.
  * - `required-field`: a KV write that is not forced removes a field that a service requires, or adds a reserved one.
  * - `deleted-version`: the KV version of a rollback is deleted, and can be undeleted.
+ * - `needs-invited-by`: the lead of another team has invited the person, so `invited_by` must name that team.
+ * - `needs-auth-mount`: a person's name is ambiguous, or is a login at another mount, so `auth_mount` must select it.
  * - `clock-step`: a credential's validity depends on a clock step that the cluster has not accepted.
  * - `paused`: the request would change another system, which waits for `lockstep lease resume`.
  * - `stale`: the result of a read that the write names has changed.
@@ -63,6 +65,8 @@ export type ErrorSubcode =
   | 'missing-token'
   | 'required-field'
   | 'deleted-version'
+  | 'needs-invited-by'
+  | 'needs-auth-mount'
   | 'key-not-allowed'
   | 'policy'
   | 'unknown-namespace'

@@ -82,6 +82,13 @@ const retryDelayMs = 400;
 
 const staleMessage = 'Nothing was done, because someone has changed this since the page showed it.';
 
+/** The later lines of these refusals name options of the CLI. Each value replaces those lines. */
+const endingsBySubcode: ReadonlyMap<string, string> = new Map([
+  ['required-field', 'it was not saved'],
+  ['needs-invited-by', 'if she did, enter the inviting team'],
+  ['needs-auth-mount', 'enter the auth mount at which the person logs in'],
+]);
+
 /**
  * Calls the API of the node that served the console. `path` is relative to `/v1/`. Reads are retried while the cluster
  * is unavailable. A write is never retried, nor is a GET with a precondition, which may issue a credential.
@@ -160,9 +167,8 @@ export async function sendRequest(path: string, options: RequestOptions): Promis
   if (headers.get('X-Lockstep-Subcode') === 'stale') throw new ApiError(status, staleMessage, headers, json);
   const isUnknown = isOutcomeUnknown(status, headers.get('X-Lockstep-Error') ?? undefined);
   const text = getErrorMessage(json, status);
-  // The later lines of this refusal name commands and options of the CLI.
-  const message =
-    headers.get('X-Lockstep-Subcode') === 'required-field' ? `${text.split('\n')[0]}; it was not saved` : text;
+  const ending = endingsBySubcode.get(headers.get('X-Lockstep-Subcode') ?? '');
+  const message = ending === undefined ? text : `${text.split('\n')[0]}; ${ending}`;
   throw new ApiError(status, isUnknown ? describeUnknownOutcome(message, options) : message, headers, json);
 }
 

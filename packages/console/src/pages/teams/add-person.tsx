@@ -6,6 +6,7 @@ import { type ApiResponse, isStale } from '../../api/request.ts';
 import { useSession } from '../../api/session.ts';
 import { getPeoplePath } from '../../api/teams.ts';
 import { buildInvitationLink } from '../../api/use-invitation.ts';
+import { toApiError } from '../../api/use-query.ts';
 import { ActionForm, Dialog, SelectField, TextField } from '../../components/forms.tsx';
 import { MaskedValue } from '../../components/masked-value.tsx';
 import { formatLocalTime } from '../../components/time.tsx';
@@ -17,6 +18,12 @@ import { keepPageOpen } from '../../router.ts';
 const roles = [
   { value: 'member', label: 'Member: uses the open environments' },
   { value: 'lead', label: 'Lead: uses all environments, and manages people' },
+];
+
+/** The fields that the dialog shows only after a refusal has asked for them. */
+const followUps = [
+  { subcode: 'needs-auth-mount', name: 'auth_mount', label: 'Auth mount' },
+  { subcode: 'needs-invited-by', name: 'invited_by', label: 'Inviting team' },
 ];
 
 interface Addition {
@@ -36,8 +43,10 @@ export function AddPersonButton(props: {
   const draft = useDraft<{ readonly name: string; readonly role: string }>(`add a person to ${props.team}`);
   const input = draft.value ?? { name: '', role: 'member' };
   const [isOpen, setOpen] = useState(draft.value !== undefined);
+  const [asked, setAsked] = useState<typeof followUps>([]);
   const close = (): void => {
     draft.set(undefined);
+    setAsked([]);
     setOpen(false);
   };
   const [added, setAdded] = useState<Addition>();
@@ -61,7 +70,8 @@ export function AddPersonButton(props: {
       throw new Error('Nobody was added, because the list of people could not be read. Try again.');
     }
     const role = field('role');
-    const body = { name: field('name').trim(), lead: role === 'lead' };
+    const answers = Object.fromEntries(asked.map(({ name }) => [name, field(name).trim()]));
+    const body = { name: field('name').trim(), lead: role === 'lead', ...answers };
     // After a refusal, the page shows the current people before the user tries again.
     const response = await keepPageOpen(
       request(getPeoplePath(props.team, 'add'), {
@@ -73,6 +83,7 @@ export function AddPersonButton(props: {
       .catch((error: unknown) => {
         // Even the latest list may predate the change, so only the next one replaces it.
         if (isStale(error)) shown.current = { people: latest.current, isRefused: true };
+        setAsked(followUps.filter((one) => asked.includes(one) || one.subcode === toApiError(error).subcode));
         throw error;
       })
       .finally(props.onDone);
@@ -92,7 +103,11 @@ export function AddPersonButton(props: {
               label="Name"
               hint="If nobody has this name, you get an invitation"
               value={input.name}
-              onInput={(name) => draft.set({ ...input, name })}
+              onInput={(name) => {
+                draft.set({ ...input, name });
+                // The answers concern one person.
+                setAsked([]);
+              }}
               required
             />
             <SelectField
@@ -102,6 +117,9 @@ export function AddPersonButton(props: {
               onChange={(role) => draft.set({ ...input, role })}
               choices={roles}
             />
+            {asked.map(({ name, label }) => (
+              <TextField key={name} name={name} label={label} isMono required />
+            ))}
             {invitation === undefined ? null : (
               <label key={invitation.name} class="option">
                 <input type="checkbox" required />
@@ -126,7 +144,7 @@ function AddedDialog(props: Addition & { readonly team: string; readonly onClose
   const outcome = state === 'added' ? `Added ${name}` : `${name} already has this role`;
   if (state !== 'invited')
     return (
-      <Dialog title={remainsLead ? `${name} remains a lead` : outcome} onClose={props.onClose}>
+      <Dialog title={remainsLead ? `${name} remains a lead` : outcome} onClose={props.onClose} isResult>
         <p>
           <bdi>{name}</bdi> is {membership}.
         </p>

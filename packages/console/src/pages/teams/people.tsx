@@ -21,6 +21,8 @@ const removalEffects = {
     'Its people lose the access that the group gives them now, and their database accounts soon. Their certificates stay valid, and you can revoke them in the next step.',
   invitation: 'The invitation stops working.',
 } as const;
+const lastLeadWarning =
+  "This is the team's last lead, which only an administrator can remove. The team then has no lead to manage its people or approve its requests.";
 
 /** Lists a team's people, and lets a lead add and remove them. */
 export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
@@ -51,7 +53,10 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
       Remove
     </button>
   );
-  const people = query.kind === 'loaded' ? query.value.value.filter(({ kind }) => kind === 'person') : [];
+  const listed = query.kind === 'loaded' ? query.value.value : [];
+  const people = listed.filter(({ kind }) => kind === 'person');
+  // An invitation leads nothing until it is accepted.
+  const leads = listed.filter(({ kind, role }) => role === 'lead' && kind !== 'invitation');
   const peopleByName = Map.groupBy(people, ({ name }) => name);
   const hasNamesake = ({ kind, name }: TeamPerson): boolean =>
     kind === 'person' && peopleByName.get(name)?.length !== 1;
@@ -97,6 +102,7 @@ export function People({ team }: { readonly team: ListedTeam }): JSX.Element {
             refresh();
           }}
         >
+          {leads.length === 1 && leads[0]?.id === leaving.id ? <strong>{lastLeadWarning} </strong> : null}
           {removalEffects[leaving.kind]}
         </ConfirmDialog>
       )}

@@ -86,7 +86,7 @@ function Secrets({ team }: { readonly team: ListedTeam }): JSX.Element {
   return (
     <section class="team-secrets" aria-label="Secrets">
       <h2>Secrets</h2>
-      <KeyGrid key={paths.join()} paths={paths} offersValues />
+      <KeyGrid paths={paths} offersValues />
     </section>
   );
 }

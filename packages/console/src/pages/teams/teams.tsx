@@ -45,9 +45,14 @@ function useCurrentTeams(): readonly [readonly ListedTeam[], QueryState<readonly
   // A read from before a change of the session's teams is out of date.
   const [query] = useQuery(JSON.stringify(teams), (signal) => listTeams(request, signal), pollIntervalMs);
   useEffect(() => {
-    // A refresh could remove the part of the page that has opened a dialog.
-    if (query.kind !== 'loaded' || document.querySelector('dialog[open]') !== null) return;
-    if (JSON.stringify(query.value) !== JSON.stringify(teams)) refreshAccess();
+    if (query.kind !== 'loaded' || JSON.stringify(query.value) === JSON.stringify(teams)) return;
+    // A change of the user's own teams or roles could remove an open dialog, which may show a result only once.
+    const keepsDialog = formatRoles(query.value) === formatRoles(teams);
+    if (keepsDialog || document.querySelector('dialog[open]') === null) refreshAccess();
   }, [query.kind === 'loaded' ? query.value : undefined]);
   return [teams, query];
+}
+
+function formatRoles(teams: readonly ListedTeam[]): string {
+  return JSON.stringify(teams.map(({ name, role }) => [name, role]));
 }

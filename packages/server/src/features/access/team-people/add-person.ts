@@ -114,8 +114,10 @@ function requireAddable(
   if (origin === undefined || origin.isConfirmed || origin.leadsGroupId === team.leads.id) return;
   const isInTeam = readStoredGroupIds(call.state, entity.id).some((id) => team.all.some((group) => group.id === id));
   if (!isInTeam && request.invited_by !== origin.team)
-    throw createRefusal(
-      `${describeUnconfirmed(entity)}; ask the person whether she chose its password, and then pass --invited-by=${origin.team}`,
+    throw new LockstepError(
+      'failed-precondition',
+      `${describeUnconfirmed(entity)}; ask the person whether she chose its password`,
+      { subcode: 'needs-invited-by', hint: `if she did, pass --invited-by=${origin.team}` },
     );
 }
 

@@ -31,10 +31,10 @@ export function listEntitiesNamed(
 /** @throws {LockstepError} `failed-precondition` if there are several. */
 export function requireAtMostOne(name: string, entities: readonly Entity[]): Entity | undefined {
   if (entities.length <= 1) return entities[0];
-  throw new LockstepError(
-    'failed-precondition',
-    `several people have the name "${name}"; pass --auth-mount with the mount at which she logs in`,
-  );
+  throw new LockstepError('failed-precondition', `several people have the name "${name}"`, {
+    subcode: 'needs-auth-mount',
+    hint: 'pass --auth-mount with the mount at which she logs in',
+  });
 }
 
 /** @throws {LockstepError} `not-found` if no external group has the name. */

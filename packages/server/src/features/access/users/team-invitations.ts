@@ -40,9 +40,10 @@ export async function validateTeamInvitation(
     throw createRefusal(`the name "${name}" is prepared for someone; only lockstep user invite can invite it`);
   const [login] = listLoginsNamed(runtime, scope, name);
   if (login !== undefined)
-    throw createRefusal(
-      `the name "${name}" is in use at auth/${login.mount}; to add that person, pass --auth-mount=${login.mount}`,
-    );
+    throw new LockstepError('failed-precondition', `the name "${name}" is in use at auth/${login.mount}`, {
+      subcode: 'needs-auth-mount',
+      hint: `to add that person, pass --auth-mount=${login.mount}`,
+    });
   const policy = origin.isConfirmed ? undefined : findPolicyThatUsesName(user, groups);
   if (policy !== undefined)
     throw createRefusal(
