@@ -153,6 +153,7 @@ browserTest('asks before the Back button closes an unwrapped secret', async ({ p
   await findButton(page, 'Wrap').click();
   await findButton(page, 'Show token').click();
   const token = await page.locator('.fields .value').first().innerText();
+  await closeOnlyCopy(page);
   await open(page, '#/tools/unwrap');
   await page.getByLabel('Wrapping token').fill(token);
   await page.getByLabel('Operation').selectOption('unwrap');

@@ -381,3 +381,135 @@ browserTest('does not list a mount that is being disabled', async ({ page }) => 
   await page.getByRole('link', { name: /^kv2\// }).waitFor();
   expect(await page.getByRole('link', { name: /^database\// }).count()).toBe(0);
 });
+
+browserTest('neither checks nor misses in a search a mount that is being disabled', async ({ page }) => {
+  await page.route('**/v1/sys/mounts', async (route) => {
+    const data = {
+      'kv2/': { type: 'kv' },
+      'old/': { type: 'kv', closing: true },
+      'ca/': { type: 'pki', closing: true },
+    };
+    await route.fulfill({ json: { data } });
+  });
+  const requested: string[] = [];
+  page.on('request', (request) => requested.push(request.url()));
+  await page.reload();
+  await page.getByText('Checked at').waitFor();
+  expect(requested.filter((url) => url.includes('/v1/ca/'))).toEqual([]);
+  await open(page, '#/find?q=nowhere');
+  await page.getByText('0 found').waitFor();
+  expect(await page.getByText('Only the mounts that you may use').count()).toBe(0);
+});
+
+browserTest('saves no input to an OIDC client that was created again', async ({ page, node }) => {
+  const path = 'identity/oidc/client/again';
+  await node.data('POST', path, {});
+  await open(page, '#/identity/oidc%2Fclient/again');
+  await page.getByLabel('Redirect URIs').fill('https://app.example/callback');
+  await node.data('DELETE', path);
+  await node.data('POST', path, {});
+  await findButton(page, 'Save').click();
+  expect(await page.getByRole('alert').innerText()).toContain('another object now has this name');
+  expect(await node.data('GET', path)).toMatchObject({ redirect_uris: [] });
+});
+
+browserTest('asks before it saves to a user that may have been created again', async ({ page, node }) => {
+  const path = 'auth/userpass/users/again';
+  await node.data('POST', path, { password: 'first' });
+  await open(page, '#/access/method/userpass/users/again');
+  await page.getByLabel('Token TTL').fill('2h');
+  await node.data('DELETE', path);
+  await node.data('POST', path, { password: 'second' });
+  await findButton(page, 'Save').click();
+  expect(await page.getByRole('alert').innerText()).toContain('deleted and created again');
+  expect(await page.locator('.conflict input:invalid').count()).toBe(1);
+  await page.getByLabel('Save to the object that now has this name').check();
+  await findButton(page, 'Save').click();
+  await page.getByRole('link', { name: 'New user' }).waitFor();
+  expect(await node.data('GET', path)).toMatchObject({ token_ttl: 7_200 });
+});
+
+browserTest("names the members in a group's conflict", async ({ page, node }) => {
+  const { id } = await node.data('POST', 'identity/entity', { name: 'newcomer' });
+  await node.data('POST', 'identity/group/name/contested', {});
+  await open(page, '#/identity/group%2Fname/contested');
+  await page.getByText(/^More settings/).click();
+  await page.getByLabel('Metadata', { exact: true }).fill('team=shop');
+  await node.data('POST', 'identity/group/name/contested', { member_entity_ids: [id] });
+  await findButton(page, 'Save').click();
+  const conflict = page.getByRole('region', { name: 'Conflict' });
+  await conflict.getByText('newcomer').waitFor();
+  expect(await conflict.innerText()).not.toContain(id);
+});
+
+browserTest("keeps an earlier change's warning out of a dialog with a form", async ({ page }) => {
+  await open(page, '#/identity/oidc%2Fclient/');
+  await page.getByLabel('Name', { exact: true }).fill('unassigned');
+  await findButton(page, 'Create').click();
+  await page.getByText('The client has no assignments').waitFor();
+  await findButton(page, /^Namespace /).click();
+  expect(await page.getByRole('dialog').innerText()).not.toContain('The client has no assignments');
+  await page.keyboard.press('Escape');
+  await page.getByText('The client has no assignments').waitFor();
+});
+
+browserTest('offers only the operations of a tool that the policies allow', async ({ page, node }) => {
+  const listOperations = async (label: string): Promise<readonly string[]> => {
+    await page.getByLabel(label, { exact: true }).waitFor();
+    return await page.getByLabel('Operation').getByRole('option').allInnerTexts();
+  };
+  await open(page, '#/tools/unwrap');
+  expect(await listOperations('Wrapping token')).toEqual(['Look up', 'Unwrap', 'Rewrap']);
+  await node.data('POST', 'sys/mounts/signing', { type: 'transit' });
+  await node.data('POST', 'sys/policies/acl/signer', { policy: 'path "signing/sign/a" { capabilities = ["update"] }' });
+  await logOut(page);
+  await logIn(
+    page,
+    await node.client.write<string>('auth/token/create', { policies: ['signer'] }, 'auth.client_token'),
+  );
+  expect(await listOperations('Wrapping token')).toEqual(['Look up', 'Unwrap']);
+  await open(page, '#/tools/transit');
+  expect(await listOperations('Key')).toEqual(['Sign']);
+});
+
+browserTest('offers to change a password only if the auth method is userpass', async ({ page }) => {
+  await page.getByRole('link', { name: 'Change password' }).click();
+  await page.getByLabel('Current password').waitFor();
+  const data = { auth: { 'userpass/': { type: 'corp' } }, secret: {} };
+  await page.route('**/v1/sys/internal/ui/mounts', (route) => route.fulfill({ json: { data } }));
+  await page.reload();
+  await page.getByText('Log in with a userpass user name').waitFor();
+  expect(await page.getByRole('link', { name: 'Change password' }).count()).toBe(0);
+});
+
+browserTest('names the mount in each question about a secret', async ({ page, node }) => {
+  for (const A of ['1', '2']) await node.data('POST', 'kv2/data/shop/asked', { data: { A } });
+  await open(page, '#/secrets/kv2/shop/asked');
+  const questions = {
+    'Delete permanently': 'Permanently delete kv2/shop/asked?',
+    'Delete latest version': 'Delete version 2 of kv2/shop/asked?',
+    'Delete version 1': 'Delete version 1 of kv2/shop/asked?',
+    'Roll back to version 1': 'Roll kv2/shop/asked back to version 1?',
+  };
+  for (const [label, question] of Object.entries(questions)) {
+    await findButton(page, label).click();
+    expect(await page.getByRole('dialog').getByRole('heading').first().innerText()).toBe(question);
+    await findButton(page, 'Cancel').click();
+  }
+});
+
+browserTest('asks before a logout discards the input of this tab, or of another', async ({ page, node }) => {
+  const other = await page.context().newPage();
+  await other.goto(`${node.http}/ui/#/tools/wrap`);
+  const input = other.getByLabel('Secret', { exact: true });
+  await input.fill('unsaved');
+  for (const tab of [other, page]) {
+    await findButton(tab, 'Log out').click();
+    await tab.getByRole('dialog', { name: 'Log out and discard your unsaved input?' }).waitFor({ timeout: 10_000 });
+    await findButton(tab, 'Cancel').click();
+  }
+  expect(await input.inputValue()).toBe('unsaved');
+  await input.fill('');
+  await findButton(page, 'Log out').click();
+  await page.getByRole('heading', { name: /^Log in to/ }).waitFor();
+});

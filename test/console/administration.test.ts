@@ -285,6 +285,7 @@ describe('tools', () => {
     await fill(page, { Secret: 'made-up' });
     await press(page, 'Wrap');
     const token = await copy(page, 'token');
+    await closeOnlyCopy(page);
     await follow(page, 'Unwrap');
     await fill(page, { 'Wrapping token': token });
     await press(page, 'Look up');

@@ -74,9 +74,14 @@ export async function logInWithPassword(page: Page, username: string, password: 
   await page.getByRole('button', { name: 'Log in', exact: true }).click();
 }
 
+/** Logs out, and agrees to discard any unsaved input. */
 export async function logOut(page: Page): Promise<void> {
+  const loginPage = page.getByRole('heading', { name: /^Log in to/ });
+  const confirmation = page.getByRole('dialog').getByRole('button', { name: 'Log out' });
   await page.getByRole('button', { name: 'Log out' }).click();
-  await page.getByRole('heading', { name: /^Log in to/ }).waitFor();
+  await loginPage.or(confirmation).waitFor();
+  if (await confirmation.isVisible()) await confirmation.click();
+  await loginPage.waitFor();
 }
 
 export async function logIn(page: Page, token: string): Promise<void> {

@@ -47,6 +47,16 @@ const onlyCopies: readonly (Action & { readonly content: RegExp })[] = [
     content: /"secret_id"/,
     prepare: (page) => openDialog(page, /secret ID/i),
   },
+  {
+    name: 'a wrapping token',
+    hash: '#/tools/wrap',
+    path: 'sys/wrapping/wrap',
+    content: /"token"/,
+    prepare: async (page) => {
+      await page.getByLabel('Secret', { exact: true }).fill('made-up');
+      return findButton(page, 'Wrap');
+    },
+  },
 ];
 
 const actions: readonly Action[] = [
@@ -56,15 +66,6 @@ const actions: readonly Action[] = [
     hash: '#/cluster',
     path: 'sys/storage/raft/snapshot',
     prepare: async (page) => findButton(page, 'Save a snapshot'),
-  },
-  {
-    name: 'a wrapping token',
-    hash: '#/tools/wrap',
-    path: 'sys/wrapping/wrap',
-    prepare: async (page) => {
-      await page.getByLabel('Secret', { exact: true }).fill('made-up');
-      return findButton(page, 'Wrap');
-    },
   },
 ];
 

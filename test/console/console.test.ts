@@ -189,7 +189,7 @@ describe('secret page', () => {
         .allInnerTexts(),
     ).toEqual(['Delete permanently']);
     await page.getByRole('button', { name: 'Delete version 2' }).click();
-    const dialog = page.getByRole('dialog', { name: 'Delete version 2 of kept?' });
+    const dialog = page.getByRole('dialog', { name: 'Delete version 2 of secret/kept?' });
     await dialog.getByRole('button', { name: 'Delete' }).click();
     await dialog.waitFor({ state: 'detached' });
     expect(await readMetadata('kept')).toContain('"current_version":2');

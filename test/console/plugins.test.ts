@@ -90,7 +90,15 @@ test('logs in through a listed plugin', async () => {
   await page.getByText('staff-ann').waitFor();
 });
 
-test("says that it cannot change the password of a plugin's login", async () => {
+test("does not offer to change the password of a plugin's login", async () => {
+  await page.goto(`${node.http}/ui/#/password`);
+  await page.getByText('Log in with a userpass user name').waitFor();
+  expect(await page.getByRole('link', { name: 'Change password' }).count()).toBe(0);
+});
+
+test("says that it cannot change the password of an unlisted plugin's login", async () => {
+  await node.data('POST', 'sys/auth/staff/tune', { listing_visibility: 'hidden' });
+  await page.reload();
   await page.getByRole('link', { name: 'Change password' }).click();
   await page.getByLabel('Current password').fill('hunter2');
   for (const input of await page.locator('[autocomplete=new-password]').all()) await input.fill('a made-up password');

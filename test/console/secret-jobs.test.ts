@@ -54,7 +54,7 @@ browserTest('compares versions in view, rolls back, and names the author', async
   await page.getByLabel('Breadcrumb').getByText('undo').click();
   await page.locator('.versions [aria-current]', { hasText: 'Version 11' }).waitFor();
   await findButton(page, 'Delete latest version').click();
-  await page.getByRole('dialog', { name: 'Delete version 11 of undo?' }).waitFor();
+  await page.getByRole('dialog', { name: 'Delete version 11 of kv2/undo?' }).waitFor();
 });
 
 browserTest('shows a scheduled deletion, and the limit on versions that holds', async ({ page, node }) => {

@@ -1,6 +1,6 @@
 // Starts, resumes and ends a login. It is kept in a cookie that scripts cannot read, or else in the page's memory.
 import { asObject, asString, asStringArray, type JsonObject } from './fields.ts';
-import { ApiError, type ApiResponse, callApi, type Credentials, encodePath, hasStatus } from './request.ts';
+import { ApiError, type ApiResponse, callApi, type Credentials, hasStatus } from './request.ts';
 import { toApiError } from './use-query.ts';
 
 export interface Login {
@@ -88,17 +88,6 @@ export async function loginWithToken(token: string, consoleMode: Credentials['co
     if (!hasStatus(error, 400, 403, 404)) throw error;
   }
   return { auth: { client_token: token }, warnings: [] };
-}
-
-/**
- * Returns the API path that changes the password with which a token logged in, if there is one. A token does not name
- * its method's type, so an LDAP mount is recognized only by its name.
- * The server refuses the request for any other LDAP mount.
- */
-export function findPasswordPath(self: Login['self']): string | undefined {
-  // The token of a password change has the path of that change.
-  const [, path, mount = ''] = /^(auth\/(.+)\/login\/[^/]+)(?:\/password)?$/.exec(asString(self['path'])) ?? [];
-  return path === undefined || mount.includes('ldap') ? undefined : `${encodePath(path)}/password`;
 }
 
 /** Restarts the cookie's idle limit. */

@@ -1,11 +1,13 @@
 import type { JSX } from 'preact';
-import { useContext } from 'preact/hooks';
+import { useContext, useState } from 'preact/hooks';
 import { asNumber, asString, type JsonObject } from '../api/fields.ts';
-import { findPasswordPath, logOut, usesCookie } from '../api/login.ts';
+import { logOut, usesCookie } from '../api/login.ts';
 import { useSession } from '../api/session.ts';
+import { usePasswordPath } from '../api/use-password-path.ts';
 import { buildLink } from '../router.ts';
 import { ExpiryBar, useNow } from './time.tsx';
 import { ActionButton } from './action.tsx';
+import { ConfirmDialog } from './confirm-button.tsx';
 import { DraftContext } from '../forms/use-draft.ts';
 
 /** Shows the user and the token's remaining time, and renews or ends the login. */
@@ -13,7 +15,9 @@ export function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (sel
   const session = useSession();
   // The selected namespace may be locked or deleted, so manage the token in its own one.
   const { self, request, end, tokenNamespace: namespace } = session;
-  const { dropAll } = useContext(DraftContext);
+  const { dropAll, hasAny } = useContext(DraftContext);
+  const [isAsking, setAsking] = useState(false);
+  const password = usePasswordPath();
   const mayEnroll =
     session.namespace !== namespace || session.permissions.can('identity/mfa/method/totp/generate', 'update');
   const now = useNow(5000);
@@ -41,9 +45,21 @@ export function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (sel
       {self['renewable'] === true && isExpiringSoon ? (
         <ActionButton onAction={renewToken}>Stay logged in</ActionButton>
       ) : null}
-      {findPasswordPath(self) === undefined ? null : <a href={buildLink('password')}>Change password</a>}
+      {password.kind === 'loaded' && password.value !== undefined ? (
+        <a href={buildLink('password')}>Change password</a>
+      ) : null}
       {asString(self['entity_id']) !== '' && mayEnroll ? <a href={buildLink('two-factor')}>Two-factor login</a> : null}
-      <ActionButton onAction={leave}>Log out</ActionButton>
+      <ActionButton onAction={async () => ((await hasAny()) ? setAsking(true) : await leave())}>Log out</ActionButton>
+      {isAsking ? (
+        <ConfirmDialog
+          label="Log out"
+          question="Log out and discard your unsaved input?"
+          onConfirm={leave}
+          onClose={() => setAsking(false)}
+        >
+          You have input that is not saved, in this tab or another. It cannot be restored after a logout.
+        </ConfirmDialog>
+      ) : null}
     </div>
   );
 }

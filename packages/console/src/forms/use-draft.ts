@@ -1,6 +1,6 @@
 // Keeps unsaved input across navigation and a new login. It can hold secrets, so it stays in the page's memory.
 import { type Context, createContext } from 'preact';
-import { useContext, useMemo, useState } from 'preact/hooks';
+import { useContext, useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { identifyOwner, type Login } from '../api/login.ts';
 import { isWithinNamespace } from '../api/namespace-path.ts';
 import { useSession } from '../api/session.ts';
@@ -24,12 +24,15 @@ export interface DraftStore {
   readonly notify: () => void;
   /** Drops the user's drafts in all tabs. */
   readonly dropAll: () => void;
+  /** Reports whether the user has a draft in any tab. */
+  readonly hasAny: () => Promise<boolean>;
 }
 
 export const DraftContext: Context<DraftStore> = createContext<DraftStore>({
   drafts: new Map(),
   notify: () => undefined,
   dropAll: () => undefined,
+  hasAny: async () => false,
 });
 
 /** The state that a page needs to show a form again, such as a guide's step. It is kept with that form's draft. */
@@ -120,15 +123,42 @@ export function useDraftStore(login: Login | undefined): DraftStore {
   if (login !== undefined) last.owner = identifyOwner(login);
   const { owner } = last;
   const [, setCount] = useState(0);
-  const store = useMemo(() => {
+  // A tab holds this shared lock while it has a draft. Like the session cookie, it needs HTTPS or loopback.
+  const lockName = typeof owner === 'string' && 'locks' in navigator ? `lockstep-drafts ${owner}` : undefined;
+  const store = useMemo((): DraftStore => {
     const drafts = new Map<string, StoredDraft>();
+    const notify = (): void => setCount(drafts.size);
     const dropAll = (): void => {
       drafts.clear();
+      notify();
       if (typeof owner === 'string') otherTabs.postMessage(owner);
     };
-    return { drafts, dropAll, notify: () => setCount(drafts.size) };
+    const hasAny = async (): Promise<boolean> => {
+      if (drafts.size > 0 || lockName === undefined) return drafts.size > 0;
+      const { held = [] } = await navigator.locks.query().catch((): LockManagerSnapshot => ({}));
+      return held.some(({ name }) => name === lockName);
+    };
+    return { drafts, dropAll, notify, hasAny };
   }, [owner]);
-  otherTabs.onmessage = ({ data }) => data === owner && store.drafts.clear();
+  otherTabs.onmessage = ({ data }) => {
+    if (data !== owner) return;
+    store.drafts.clear();
+    store.notify();
+  };
+  // The count may be that of the previous user's drafts.
+  useLayoutEffect(store.notify, [store]);
+  useSharedLock(store.drafts.size > 0 ? lockName : undefined);
   useUnloadPrompt(() => store.drafts.size > 0);
   return store;
+}
+
+/** Holds a Web Lock, which the other tabs can see, while `name` is defined. */
+function useSharedLock(name: string | undefined): void {
+  useLayoutEffect(() => {
+    if (name === undefined) return undefined;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    // A browser that blocks site data refuses locks. Its tabs share no session either.
+    navigator.locks.request(name, { mode: 'shared' }, () => promise).catch(() => undefined);
+    return resolve;
+  }, [name]);
 }

@@ -2,17 +2,20 @@ import { isJsonObject } from '@lockstep/contract/json';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { JsonObject } from '../api/fields.ts';
-import { completeLogin, findPasswordPath, usesCookie } from '../api/login.ts';
+import { completeLogin, usesCookie } from '../api/login.ts';
 import { callApi, hasStatus } from '../api/request.ts';
 import { useSession } from '../api/session.ts';
+import { usePasswordPath } from '../api/use-password-path.ts';
 import { ActionForm, TextField } from '../components/forms.tsx';
 import { NewPasswordFields, readNewPassword } from '../components/new-password.tsx';
+import { QueryResult } from '../components/query-result.tsx';
 import { LoginCodeForm } from './login-code.tsx';
 
 /** Changes the user's own password. The request is a login, so lockout and MFA apply to it. It replaces the session. */
 export function ChangePasswordPage(): JSX.Element {
   const session = useSession();
-  const { self, tokenNamespace: namespace } = session;
+  const { tokenNamespace: namespace } = session;
+  const passwordPath = usePasswordPath();
   const [requirement, setRequirement] = useState<JsonObject>();
   const [isChanged, setChanged] = useState(false);
   const send = async (path: string, body: JsonObject): Promise<void> => {
@@ -70,7 +73,11 @@ export function ChangePasswordPage(): JSX.Element {
   return (
     <>
       <h1>Change password</h1>
-      <div class="password-form">{renderStep(findPasswordPath(self))}</div>
+      <div class="password-form">
+        <QueryResult query={passwordPath} resource="your auth method">
+          {renderStep}
+        </QueryResult>
+      </div>
     </>
   );
 }

@@ -21,6 +21,9 @@ interface VersionActionProps extends SecretActionProps {
   readonly onDone: () => void;
 }
 
+/** Names a secret in a question. Several mounts may have a secret with the same name. */
+const formatSecretPath = (mount: KvMount, name: string): string => `${mount.path}/${name}`;
+
 export function DeletePermanentlyButton({ mount, name, state }: SecretActionProps): JSX.Element {
   const { request } = useSession();
   const path = buildKvPolicyPath(mount, 'metadata', name);
@@ -29,7 +32,7 @@ export function DeletePermanentlyButton({ mount, name, state }: SecretActionProp
       <span class="permanent">
         <ConfirmButton
           label="Delete permanently"
-          question={`Permanently delete ${name}?`}
+          question={`Permanently delete ${formatSecretPath(mount, name)}?`}
           confirmation={name}
           change={{ operation: 'delete', path }}
           onConfirm={async () => {
@@ -52,7 +55,7 @@ export function DeleteLatestButton({ mount, name, state, version, onDone }: Vers
     <IfAllowed path={path} to="delete">
       <ConfirmButton
         label="Delete latest version"
-        question={`Delete ${version === 0 ? 'the latest version' : `version ${version}`} of ${name}?`}
+        question={`Delete ${version === 0 ? 'the latest version' : `version ${version}`} of ${formatSecretPath(mount, name)}?`}
         change={{ operation: 'delete', path }}
         onConfirm={async () => {
           await request(buildKvApiPath(mount, 'data', name), { method: 'DELETE', precondition: state });
@@ -84,7 +87,7 @@ export function VersionButton(props: VersionActionProps & { readonly isDeleted: 
     <ConfirmButton
       label="Delete"
       name={`version ${version}`}
-      question={`Delete version ${version} of ${name}?`}
+      question={`Delete version ${version} of ${formatSecretPath(mount, name)}?`}
       change={{ operation: 'write', path, fields: body }}
       onConfirm={change}
     >
@@ -107,7 +110,7 @@ export function RollbackButton(
       </button>
       {isOpen ? (
         <RollbackDialog
-          question={`Roll ${name} back to version ${version}?`}
+          question={`Roll ${formatSecretPath(mount, name)} back to version ${version}?`}
           onClose={() => setOpen(false)}
           onRollBack={async (force) => {
             const body = { version, options: { cas: current, ...(force && { force }) } };

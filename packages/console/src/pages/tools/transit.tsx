@@ -8,7 +8,7 @@ import { encodePath, hasStatus, isStale, type Requester } from '../../api/reques
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { SelectField, TextAreaField, TextField } from '../../components/forms.tsx';
-import { NoItems } from '../../components/notices.tsx';
+import { EmptyState, NoItems } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { ResponseFields } from '../../components/response-fields.tsx';
 import { buildLink } from '../../router.ts';
@@ -85,9 +85,17 @@ function TransitForm({
   readonly keys: ListedKeys | undefined;
   readonly onStale: () => void;
 }): JSX.Element {
-  const { request, permissions } = useSession();
+  const { request, permissions, mounts } = useSession();
   const draft = useFieldDraft('transit');
-  const operation = operations.find(({ path }) => path === draft.choice('operation').value) ?? encrypt;
+  const mountPaths =
+    keys === undefined
+      ? mounts.filter(({ type }) => type === 'transit').map(({ path }) => path)
+      : [...new Set([...keys.keys()].map((key) => key.slice(0, key.lastIndexOf('/'))))];
+  const offered = operations.filter(({ path }) =>
+    mountPaths.some((mount) => permissions.canBelow(`${mount}/${path}/`, 'create', 'update')),
+  );
+  const operation = offered.find(({ path }) => path === draft.choice('operation').value) ?? offered[0];
+  if (operation === undefined) return <EmptyState title="Your policies allow no operation with a transit key" />;
   const base64 = draft.choice('base64');
   const submit = async (field: (name: string) => string): Promise<JSX.Element> => {
     const path = field('key')
@@ -127,8 +135,9 @@ function TransitForm({
         <SelectField
           name="operation"
           label="Operation"
-          choices={operations.map(({ path, label }) => ({ value: path, label }))}
+          choices={offered.map(({ path, label }) => ({ value: path, label }))}
           {...draft.choice('operation')}
+          value={operation.path}
         />
       </div>
       <TextAreaField

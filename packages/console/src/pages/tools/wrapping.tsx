@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { asString, type JsonObject } from '../../api/fields.ts';
 import { formatValue } from '../../api/kv.ts';
 import { useSession } from '../../api/session.ts';
-import { SelectField, TextAreaField, TextField } from '../../components/forms.tsx';
+import { ActionForm, SelectField, TextAreaField, TextField } from '../../components/forms.tsx';
 import { MaskedValue } from '../../components/masked-value.tsx';
 import { ResponseFields } from '../../components/response-fields.tsx';
 import { OnlyCopyDialog } from '../../components/only-copy-dialog.tsx';
@@ -16,7 +16,8 @@ import { keepPageOpen } from '../../router.ts';
 export function WrapTool(): JSX.Element {
   const { request } = useSession();
   const draft = useFieldDraft('wrap');
-  const wrap = async (field: (name: string) => string): Promise<JSX.Element> => {
+  const [wrapped, setWrapped] = useState<JsonObject>();
+  const wrap = async (field: (name: string) => string): Promise<void> => {
     const { wrapInfo = {} } = await keepPageOpen(
       request('sys/wrapping/wrap', {
         method: 'POST',
@@ -26,22 +27,34 @@ export function WrapTool(): JSX.Element {
       }),
     );
     draft.release();
-    return <WrappingFields data={wrapInfo} />;
+    setWrapped(wrapInfo);
   };
   return (
     <>
       <p>Share a secret through a token that can be unwrapped once.</p>
-      <QuestionForm class="generated" submitLabel="Wrap" onAsk={wrap}>
-        <TextAreaField name="data" label="Secret" hint="Text, or a JSON object" required {...draft.text('data')} />
-        <TextField
-          name="ttl"
-          label="TTL"
-          hint="The token expires after this time"
-          isMono
-          required
-          {...draft.text('ttl', '30m')}
-        />
-      </QuestionForm>
+      <div class="generated">
+        <ActionForm submitLabel="Wrap" onSubmit={wrap}>
+          <TextAreaField name="data" label="Secret" hint="Text, or a JSON object" required {...draft.text('data')} />
+          <TextField
+            name="ttl"
+            label="TTL"
+            hint="The token expires after this time"
+            isMono
+            required
+            {...draft.text('ttl', '30m')}
+          />
+        </ActionForm>
+      </div>
+      {wrapped === undefined ? null : (
+        <OnlyCopyDialog
+          title="Wrapping token"
+          fileName="wrapped.json"
+          text={JSON.stringify(wrapped, undefined, 2)}
+          onClose={() => setWrapped(undefined)}
+        >
+          <WrappingFields data={wrapped} />
+        </OnlyCopyDialog>
+      )}
     </>
   );
 }
@@ -67,10 +80,14 @@ const operations = [
 
 /** Looks up, unwraps or rewraps a wrapping token. */
 export function UnwrapTool(): JSX.Element {
-  const { request } = useSession();
+  const { request, permissions } = useSession();
   const draft = useFieldDraft('unwrap');
-  const selection = draft.choice('operation', 'lookup');
-  const operation = selection.value;
+  // A lookup needs no permission.
+  const offered = operations.filter(
+    ({ value }) => value === 'lookup' || permissions.can(`sys/wrapping/${value}`, 'update'),
+  );
+  const selection = draft.choice('operation');
+  const operation = offered.find(({ value }) => value === selection.value)?.value ?? 'lookup';
   const [result, setResult] = useState<{ readonly operation: string; readonly data: JsonObject }>();
   const submit = async (field: (name: string) => string): Promise<JSX.Element | null> => {
     const body = { token: field('token').trim() };
@@ -95,7 +112,7 @@ export function UnwrapTool(): JSX.Element {
         onAsk={submit}
       >
         <TextField name="token" label="Wrapping token" type="password" isMono required {...draft.text('token')} />
-        <SelectField name="operation" label="Operation" choices={operations} {...selection} />
+        <SelectField name="operation" label="Operation" choices={offered} {...selection} value={operation} />
       </QuestionForm>
       {result === undefined ? null : (
         <OnlyCopyDialog
