@@ -483,13 +483,13 @@ test('the cards follow a change of the team behind an open dialog', async () => 
 test('"Add a person" asks for what the CLI takes as an option', async () => {
   const page = await openNewTeam('dock', async () => {
     await node.client.write('sys/teams/yard', {});
-    await hire(await hire(node.client, 'yard-lead', { lead: true }, 'yard'), 'noa', {}, 'yard');
+    await hire(await hire(node.client, 'yard-lead', { lead: true }, 'yard'), 'guest-of-yard', {}, 'yard');
     const mount_accessor = await node.client.read('sys/auth/jwt', 'data.accessor');
-    await node.client.write('identity/entity-alias', { name: 'ole', mount_accessor });
+    await node.client.write('identity/entity-alias', { name: 'jwt-only', mount_accessor });
   });
   for (const [name, refusal, label, value] of [
-    ['noa', 'invited by a lead of the team "yard"', 'Inviting team', 'yard'],
-    ['ole', 'in use at auth/jwt', 'Auth mount', 'jwt'],
+    ['guest-of-yard', 'invited by a lead of the team "yard"', 'Inviting team', 'yard'],
+    ['jwt-only', 'in use at auth/jwt', 'Auth mount', 'jwt'],
   ] as const) {
     await press(page, 'Add a person');
     await page.getByRole('textbox', { name: 'Name' }).fill(name);
