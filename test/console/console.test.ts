@@ -401,10 +401,13 @@ describe('session', () => {
   });
 
   browserTest('stores nothing in the browser for a root token', async (page) => {
+    await open(page, '#/tools/wrap');
+    await page.getByLabel('Secret', { exact: true }).fill('unsaved');
     expect(await context.cookies()).toEqual([]);
     expect(await page.evaluate('[localStorage.length, sessionStorage.length, document.cookie]')).toEqual([0, 0, '']);
     expect(page.url()).not.toContain(cluster.rootToken);
     await page.getByRole('button', { name: 'Log out' }).press('Enter');
+    await page.getByRole('dialog').getByRole('button', { name: 'Log out' }).press('Enter');
     await waitForHeading(page, /^Log in to/);
     await expect
       .poll(() => page.getByLabel('Token', { exact: true }).evaluate((one) => one.matches(':focus')))
