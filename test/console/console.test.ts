@@ -189,7 +189,7 @@ describe('secret page', () => {
         .allInnerTexts(),
     ).toEqual(['Delete permanently']);
     await page.getByRole('button', { name: 'Delete version 2' }).click();
-    const dialog = page.getByRole('dialog', { name: 'Delete version 2 of kept?' });
+    const dialog = page.getByRole('dialog', { name: 'Delete version 2 of secret/kept?' });
     await dialog.getByRole('button', { name: 'Delete' }).click();
     await dialog.waitFor({ state: 'detached' });
     expect(await readMetadata('kept')).toContain('"current_version":2');
@@ -401,10 +401,13 @@ describe('session', () => {
   });
 
   browserTest('stores nothing in the browser for a root token', async (page) => {
+    await open(page, '#/tools/wrap');
+    await page.getByLabel('Secret', { exact: true }).fill('unsaved');
     expect(await context.cookies()).toEqual([]);
     expect(await page.evaluate('[localStorage.length, sessionStorage.length, document.cookie]')).toEqual([0, 0, '']);
     expect(page.url()).not.toContain(cluster.rootToken);
     await page.getByRole('button', { name: 'Log out' }).press('Enter');
+    await page.getByRole('dialog').getByRole('button', { name: 'Log out' }).press('Enter');
     await waitForHeading(page, /^Log in to/);
     await expect
       .poll(() => page.getByLabel('Token', { exact: true }).evaluate((one) => one.matches(':focus')))
