@@ -214,6 +214,12 @@ export const mutants: readonly MutantRow[] = [
     ['/engine-totp/src/codes.ts', 'count < failedAttemptsBeforeLockout', 'true'],
   ],
   [
+    'test-lease-kept',
+    'database',
+    'database/test-lease',
+    ['/run-effects.ts', 'decision.lease?.endsWithEffect === true', 'false'],
+  ],
+  [
     'connection-allows-any-role',
     'database',
     'database/disallowed-role',

@@ -65,6 +65,7 @@ export const workload: Workload = {
         const hasNoOrphan = async () => passwords.size <= permanentNames.length + (await countLeases());
         await world.settle(11 * minuteMs);
         await world.eventually(hasNoOrphan, 11 * minuteMs);
+        await checkRoleTest(world);
         await write('db/config/pg', { allowed_roles: 'app,blue' });
         if ((await world.call('read', 'db/creds/600')).ok) fail('database/disallowed-role');
         for (const path of ['db/roles/86400', 'db/config/pg', 'sys/mounts/db']) await remove(path);
@@ -122,6 +123,13 @@ async function containHolder(world: World, database: SimulatedDatabase): Promise
     database.undroppable.delete(data.username);
     database.passwords.delete(data.username);
   }
+}
+
+/** The lease of a role's test must end with the test, long before it expires. */
+async function checkRoleTest({ write, list, eventually, fail }: World): Promise<void> {
+  await write('db/try/pg/600');
+  const hasEnded = async (): Promise<boolean> => (await list('sys/leases/lookup/db/try/pg/600')).length === 0;
+  if (!(await eventually(hasEnded))) fail('database/test-lease');
 }
 
 async function configure({ write }: World, { connection }: SimulatedDatabase): Promise<void> {
