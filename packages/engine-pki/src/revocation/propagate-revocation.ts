@@ -13,16 +13,22 @@ import { addRevocationEvents } from '../events/certificate-events.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { loadIssuers } from '../issuers/issuer-chains.ts';
 import { findIssuerById } from '../issuers/load-issuer.ts';
-import { revokeInOtherMounts } from './revoke-in-other-mounts.ts';
+import { revokeInOtherMounts, type RevokingDecision } from './revoke-in-other-mounts.ts';
 import { decideIssuerRevocations, selectIssuers } from './revoked-issuers.ts';
 
 /** Completes a handler's decision with the events of its revocations, and with their effect on issuers. */
 export function withRevocationEffects<Values>(
-  handle: (call: Call, values: Values) => Decision<PkiFact> | Promise<Decision<PkiFact>>,
+  handle: (call: Call, values: Values) => RevokingDecision | Promise<RevokingDecision>,
 ): (call: Call, values: Values) => Promise<Decision<PkiFact>> {
   return async (call, values) => {
-    const decision = addRevocationEvents(call.state, await handle(call, values));
-    return decision.facts?.some(isRevocation) === true ? await propagateRevocation(call, decision) : decision;
+    const decided = await handle(call, values);
+    const { facts = [], revokedAtParent = [] } = decided;
+    const decision = addRevocationEvents(call.state, decided);
+    if (!facts.some(isRevocation) && revokedAtParent.length === 0) return decision;
+    return await propagateRevocation(call, decision, [
+      ...(await listRevokedCas(call.state, facts)),
+      ...revokedAtParent,
+    ]);
   };
 }
 
@@ -30,9 +36,12 @@ function isRevocation({ type }: PkiFact): boolean {
   return type === 'certificateRevoked' || type === 'revocationImported';
 }
 
-async function propagateRevocation(call: Call, decision: Decision<PkiFact>): Promise<Decision<PkiFact>> {
+async function propagateRevocation(
+  call: Call,
+  decision: Decision<PkiFact>,
+  certificates: readonly string[],
+): Promise<Decision<PkiFact>> {
   const { facts = [], events = [], parentFacts = [] } = decision;
-  const certificates = await listRevokedCas(call.state, facts);
   if (certificates.length === 0) return decision;
 
   // The stored record of an issuer that the decision changes is out of date.

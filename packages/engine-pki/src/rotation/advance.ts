@@ -21,8 +21,7 @@ import { revokeTaintedIssuers, startGracePeriods, taintAddedIssuers } from './ta
 export async function runScheduledRotation(call: Call): Promise<Decision<PkiFact>> {
   const draft = await loadRotationDraft(call);
   await advanceRotation(draft);
-  const changes = await draft.decide();
-  return { ...changes, reply: {} };
+  return { ...(await draft.decide()), reply: {} };
 }
 
 /**

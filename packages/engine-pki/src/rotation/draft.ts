@@ -1,5 +1,5 @@
 import type { DelegatedRequest, ParentFact } from '@lockstep/contract/delegation';
-import type { Call, Decision } from '@lockstep/contract/engine';
+import type { Call } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -10,7 +10,7 @@ import { type IssuerEntry, loadIssuers } from '../issuers/issuer-chains.ts';
 import { findIssuer, parseIssuerRecord } from '../issuers/load-issuer.ts';
 import { caKeyStorageKey, rotationStorageKey } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
-import { revokeInOtherMounts } from '../revocation/revoke-in-other-mounts.ts';
+import type { RevokingDecision } from '../revocation/revoke-in-other-mounts.ts';
 import { encodeCertificate } from './parent-issuers.ts';
 import { readRotationConfig, readRewoundRotationState } from './records.ts';
 import { encodeRotationState, type RotationState } from './state.ts';
@@ -36,7 +36,6 @@ export class RotationDraft {
   #currentId: string | undefined;
   readonly #facts: PkiFact[] = [];
   readonly #parentFacts: ParentFact[] = [];
-  /** The certificates that the parent revokes with this draft. */
   readonly #revokedAtParent: string[] = [];
   readonly #events: EngineEvent[] = [];
 
@@ -155,7 +154,7 @@ export class RotationDraft {
   }
 
   /** Returns the changes. Chains are built here, when all issuers are known. */
-  async decide(): Promise<Omit<Decision<PkiFact>, 'reply'>> {
+  async decide(): Promise<Omit<RevokingDecision, 'reply'>> {
     const deleted = this.#deleted;
     // Expired cross certificates and parents leave the chains. They stay stored, so that a rewind can restore the
     // chains.
@@ -169,11 +168,10 @@ export class RotationDraft {
       this.call.state.rewoundMs(rotationStorageKey) > 0 ||
       this.#facts.some(({ type }) => type === 'issuerAdded' || type === 'issuerUpdated');
     const chains = isChanged ? await buildIssuerDeletionFacts([...chained, ...deleted], deleted) : [];
-    // A mount answers from its stored state, so it is asked only once.
-    const otherFacts = await revokeInOtherMounts(this.call.delegation, this.#revokedAtParent);
     return {
       facts: [...this.#facts, ...chains, { type: 'rotationAdvanced', ...encodeRotationState(this.progress) }],
-      parentFacts: [...this.#parentFacts, ...otherFacts],
+      parentFacts: this.#parentFacts,
+      revokedAtParent: this.#revokedAtParent,
       events: this.#events,
     };
   }
