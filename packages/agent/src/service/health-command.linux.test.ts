@@ -61,6 +61,13 @@ it("finds the unit in a shell's script, and adds nothing to another command", as
   await expect(check(line, ['true'])).resolves.toBeUndefined();
 });
 
+it('fails if systemctl does not show the unit in time', async () => {
+  writeFileSync(systemctl, '#!/bin/sh\n[ $1 = is-active ] || exec sleep 60\n', { mode: 0o755 });
+  const health = { command: [systemctl, 'is-active', 'orders'], timeoutMs: 2_000 };
+  const checking = runHealthCommand(health, { name: 'orders', directory: folder }, new AbortController().signal);
+  await expect(checking).rejects.toThrow('systemctl did not show the unit orders in time');
+});
+
 it('passes a command whose unit systemctl cannot show', async () => {
   await expect(check(undefined, [systemctl, 'is-active', 'worker@*'])).resolves.toBeUndefined();
 });

@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { type ExecFileException, execFile } from 'node:child_process';
 import { basename } from 'node:path';
 import { promisify } from 'node:util';
 import { hasChild, listDescendants, readCommandLine } from '@lockstep/platform/process-table';
@@ -25,9 +25,12 @@ export async function runHealthCommand(
   if (systemctl === undefined || unit === undefined) return;
   const options = { cwd: '/', env: { PATH: searchPath }, signal, timeout: timeoutMs, killSignal: 'SIGKILL' } as const;
   // The pattern can find what is no unit of this host, such as a template. The command's success then stands.
-  const shown = await promisify(execFile)(systemctl, ['show', '--property=MainPID', unit], options).catch(() => {
-    signal.throwIfAborted();
-  });
+  const shown = await promisify(execFile)(systemctl, ['show', '--property=MainPID', unit], options).catch(
+    ({ killed }: ExecFileException) => {
+      signal.throwIfAborted();
+      if (killed === true) throw new Error(`systemctl did not show the unit ${unit} in time`);
+    },
+  );
   // The ID is 0 or absent if the unit has no main process.
   const pid = Number(/^MainPID=(\d+)$/m.exec(shown?.stdout ?? '')?.[1] ?? 0);
   if (pid > 0 && !isProgramRunning(pid)) throw new Error(`the unit ${unit} is active, but its program is not running`);
