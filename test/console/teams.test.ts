@@ -480,6 +480,29 @@ test('the cards follow a change of the team behind an open dialog', async () => 
   expect(await page.getByRole('textbox', { name: 'Name' }).inputValue()).toBe('typed');
 });
 
+test('a failed refresh of the session keeps an open dialog', async () => {
+  const page = await openNewTeam('kiln', async () => undefined);
+  await page.getByRole('button', { name: 'Add a person' }).waitFor();
+  await page.clock.install();
+  await page.reload();
+  await press(page, 'Add a person');
+  const dialog = await page.locator('dialog[open]').elementHandle();
+  await page.route(
+    '**/sys/internal/ui/resultant-acl*',
+    (route) => route.fulfill({ status: 500, json: { errors: [] } }),
+    {
+      times: 1,
+    },
+  );
+  await node.client.write('sys/teams/kiln', { environments: { dev: {} } });
+  const failed = page.waitForResponse((response) => response.status() === 500);
+  await page.clock.fastForward(30_000);
+  await failed;
+  await page.clock.fastForward(30_000);
+  await page.locator('.team-environments [aria-label=dev]').getByText('Protected').waitFor();
+  expect(await dialog?.evaluate((element) => element.isConnected)).toBe(true);
+});
+
 test('"Add a person" asks for what the CLI takes as an option', async () => {
   const page = await openNewTeam('dock', async () => {
     await node.client.write('sys/teams/yard', {});

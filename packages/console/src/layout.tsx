@@ -42,8 +42,11 @@ export function Layout(props: LayoutProps): JSX.Element {
     if (hasNavigated.current) refresh();
     hasNavigated.current = true;
   }, [[route.section, ...route.parts].join('/'), session.self['accessor']]);
-  // After a failure, as in a locked namespace, each page reports its own error.
-  const access = query.kind === 'loading' ? undefined : query.kind === 'loaded' ? query.value : unknownAccess;
+  // After a failure, as in a locked namespace, each page reports its own error. The last result stays, because a page
+  // that lost its team or mount would close its dialog.
+  const last = useMemo(() => ({ access: unknownAccess }), [session.namespace]);
+  if (query.kind === 'loaded') last.access = query.value;
+  const access = query.kind === 'loading' ? undefined : last.access;
   // Pages would take this 404 for an empty list.
   const isNamespaceMissing = query.kind === 'failed' && query.error.subcode === 'unknown-namespace';
   const [request, warnings] = useWarnings(session);
