@@ -71,7 +71,7 @@ export const mutants: readonly MutantRow[] = [
     'taint-not-sent-to-parent',
     'ca-rotation',
     'ca-rotation/tainted',
-    ['/rotation/taint.ts', 'await draft.sendToParent(', 'void ('],
+    ['/rotation/taint.ts', 'await draft.revokeAtParent(', 'void ('],
   ],
   [
     'leased-account-swept',
