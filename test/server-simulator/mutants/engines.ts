@@ -71,7 +71,7 @@ export const mutants: readonly MutantRow[] = [
     'taint-not-sent-to-parent',
     'ca-rotation',
     'ca-rotation/tainted',
-    ['/rotation/taint.ts', 'await draft.revokeAtParent(', 'void ('],
+    ['/rotation/draft.ts', 'const certificate = encodeCertificate(entry);', 'return;'],
   ],
   [
     'leased-account-swept',
