@@ -13,11 +13,11 @@ test.each([
   [6, 64, 4, 'default-maximum'],
   [128, 512, 4, 'default-maximum'],
   [16, 0.5, 0, 'memory'],
-  [16, 1.2, 0, 'memory'],
-  [16, 1.25, 1, 'memory'],
-  [4, 1.5, 2, 'cpus'],
-  [16, 1.9, 3, 'memory'],
-  [16, 2, 4, 'default-maximum'],
+  [16, 2.2, 0, 'memory'],
+  [16, 2.25, 1, 'memory'],
+  [4, 2.5, 2, 'cpus'],
+  [16, 2.9, 3, 'memory'],
+  [16, 3, 4, 'default-maximum'],
 ])('with %d CPUs and %d GiB, a node starts %i workers (%s)', (cpus, memoryGiB, workers, reason) => {
   const machine = { ...large, cpus, memoryBytes: memoryGiB * 2 ** 30 };
   expect(chooseWorkerCount({ isDev: false }, machine)).toEqual({ workers, reason });

@@ -7,7 +7,7 @@ const workersCpusMin = 4;
 /** CPUs that the default leaves to the main thread, the databases and the task pool. */
 const mainThreadCpus = 2;
 /** Memory that the default leaves to the rest of the node, as docs/cluster/sizing.md recommends. */
-const mainThreadMemoryBytes = 1024 * 1024 * 1024;
+const mainThreadMemoryBytes = 2 * 1024 * 1024 * 1024;
 /** Memory that the default requires for each worker. A busy worker uses about 150 MiB. */
 const workerMemoryBytes = 256 * 1024 * 1024;
 
