@@ -144,7 +144,9 @@ test('replaces a file that it may not write only if the file is empty', () => {
     writeFileSync('empty', '', { mode: 0o440 });
     writeFileSync('used', 'old', { mode: 0o440 });
     if (process.getuid() === 0) process.setuid(65534);
-    await (await openFileWriter('empty')).write('new');
+    const writer = await openFileWriter('empty');
+    await writer.write('new');
+    await writer.close();
     await openFileWriter('used').catch((error) => console.log(error.message));`;
   const output = execFileSync(process.execPath, ['--input-type=module', '-e', child], { cwd: folder });
   expect(String(output)).toContain('used: is not writable by this process');
