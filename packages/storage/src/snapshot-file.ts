@@ -60,7 +60,13 @@ export function parseSnapshotIndex(id: string): LogIndex | undefined {
 }
 
 /** Encodes the part of a snapshot file that precedes the records. */
-export function encodeSnapshotHeader({ clusterId, applied, control, restored, digest }: SnapshotHeader): Buffer {
+export function encodeSnapshotHeader({
+  clusterId,
+  applied,
+  control,
+  restored,
+  digest,
+}: SnapshotHeader): Buffer<ArrayBuffer> {
   const controlIndex = control?.index ?? 0;
   const body = snapshotHeaderCodec.encode({
     clusterId,
@@ -79,30 +85,54 @@ export function encodeSnapshotHeader({ clusterId, applied, control, restored, di
   return data;
 }
 
-/** Encodes pairs of a key and a value, which must be in byte order of their keys. */
-export function encodeSnapshotRecords(records: readonly (readonly [string, Uint8Array])[]): Buffer<ArrayBuffer> {
-  const data = Buffer.alloc(records.reduce((sum, record) => sum + getSnapshotRecordBytes(record), 0));
-  let offset = 0;
-  for (const [key, value] of records) {
+/** Encodes records one at a time, in a buffer that it reuses. */
+export class SnapshotRecordEncoder {
+  #buffer = Buffer.alloc(0);
+  #bytes = 0;
+
+  /** Size of the records since the last `take`. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Copies a record. Records must be added in byte order of their keys. */
+  add(key: string, value: Uint8Array): void {
+    const offset = this.#bytes;
+    const end = offset + 7 + Buffer.byteLength(key) + value.length;
+    if (end > this.#buffer.length) this.#buffer = Buffer.concat([this.#buffer], 2 * end);
+    const data = this.#buffer;
     const keyLength = data.write(key, offset + 3);
     data[offset] = recordMark;
     data.writeUInt16BE(keyLength, offset + 1);
     data.writeUInt32BE(value.length, offset + 3 + keyLength);
     data.set(value, offset + 7 + keyLength);
-    offset += 7 + keyLength + value.length;
+    this.#bytes = end;
   }
-  return data;
+
+  /** Removes the records, and returns them in a buffer of their own. */
+  take(): Buffer<ArrayBuffer> {
+    const data = Buffer.allocUnsafeSlow(this.#bytes);
+    this.#buffer.copy(data);
+    this.#bytes = 0;
+    return data;
+  }
 }
 
-export function getSnapshotRecordBytes([key, value]: readonly [string, Uint8Array]): number {
-  return 7 + Buffer.byteLength(key) + value.length;
+/** Yields the records of `SnapshotRecordEncoder.take`, each with the offset of its end. It validates nothing. */
+export function* decodeSnapshotRecords(data: Buffer): Generator<readonly [key: string, value: Buffer, end: number]> {
+  for (let offset = 0; offset < data.length;) {
+    const valueOffset = offset + 7 + data.readUInt16BE(offset + 1);
+    const end = valueOffset + data.readUInt32BE(valueOffset - 4);
+    yield [data.toString('utf8', offset + 3, valueOffset - 4), data.subarray(valueOffset, end), end];
+    offset = end;
+  }
 }
 
 /** Encodes the end of a snapshot file, and returns the file's hash. `preceding` has hashed all earlier bytes. */
 export function encodeSnapshotTrailer(
   records: number,
   preceding: Hash,
-): { readonly data: Buffer; readonly hash: Buffer } {
+): { readonly data: Buffer<ArrayBuffer>; readonly hash: Buffer } {
   const data = Buffer.alloc(snapshotTrailerBytes);
   data[0] = endMark;
   data.writeBigUInt64BE(BigInt(records), 1);

@@ -200,23 +200,18 @@ export class DatabaseSnapshot implements AsyncDisposable {
     return list;
   }
 
-  /** Reads the records under `prefix` that follow `afterKey`, until one of the limits is reached. Blocks the thread. */
-  readRecords(
-    { prefix, afterKey }: { readonly prefix: string; readonly afterKey: string },
-    { bytesMax, recordsMax }: { readonly bytesMax: number; readonly recordsMax: number },
-  ): readonly StoredRecord[] {
-    return callBinding(() => {
-      const range = { ...getBounds(prefix, afterKey), exclusiveStart: true, limit: recordsMax };
+  /**
+   * Yields the records under `prefix` that follow `afterKey`. A value is valid only until this thread's next read of
+   * any database, so copy or use it at once.
+   */
+  *scanRecords({ prefix, afterKey }: { readonly prefix: string; readonly afterKey: string }): Generator<StoredRecord> {
+    try {
+      const range = { ...getBounds(prefix, afterKey), exclusiveStart: true };
       const found: Iterable<{ readonly key: string; readonly value: Buffer }> = this.#transaction.getRange(range);
-      const records: StoredRecord[] = [];
-      let bytes = 0;
-      for (const { key, value } of found) {
-        records.push([key, value]);
-        bytes += key.length + value.length;
-        if (bytes >= bytesMax) break;
-      }
-      return records;
-    });
+      for (const { key, value } of found) yield [key, value];
+    } catch (error) {
+      throw translateError(error);
+    }
   }
 
   /** Releases the snapshot once its lists have ended. May be called again. */
@@ -285,7 +280,7 @@ const databaseOptions: RocksDatabaseOptions = {
     readKey: (source, start, end) => source.toString('utf8', start, end),
   },
   // Only range reads decode. Without a decoder, the binding allocates an `ArrayBuffer` for each value.
-  decoder: { decode: (source, options) => (options?.end === undefined ? source : copyValue(source, options.end)) },
+  decoder: { decode: (source, options) => source.subarray(0, options?.end) },
   // Encrypted values do not compress.
   compression: 'none',
   minBlobSize: databaseBlobBytesMin,
@@ -298,13 +293,6 @@ const databaseOptions: RocksDatabaseOptions = {
   infoLogLevel: 2,
   maxLogFileSize: databaseInfoLogBytes,
 };
-
-/** Copies a value out of the buffer that the binding reuses. A value that is too large for that buffer has its own. */
-function copyValue(shared: Buffer, bytes: number): Buffer {
-  const value = Buffer.allocUnsafe(bytes);
-  shared.copy(value, 0, 0, bytes);
-  return value;
-}
 
 function getValue(source: RocksDatabase | Transaction, key: string): Uint8Array | undefined {
   if (!isStorable(key)) return undefined;

@@ -5,7 +5,6 @@ import { LogIndex } from '@lockstep/contract/ids';
 import { syncPath } from '@lockstep/platform/files';
 import { replaceFileDurably } from '@lockstep/platform/replace-file';
 import { ActiveDatabase, createLostWritesError, readBatchNumber, readSyncedBatchNumber } from './active-database.ts';
-import { viewBlockBytes, viewBlockRecordsMax } from './limits.ts';
 import { isCorruptionError, StateDatabase } from './state-database.ts';
 import { readStateMetadata, type StateMetadata, writeStateMetadata } from './state-metadata.ts';
 import { digestBytes } from './state-record-hasher.ts';
@@ -80,10 +79,11 @@ export async function inspectCurrentDatabase(directory: string, clusterId: strin
   const { database, metadata } = await openDatabase(directory, number, clusterId);
   try {
     await using reader = new StateDatabase(database.path);
-    const snapshot = reader.snapshot();
-    const limits = { bytesMax: viewBlockBytes, recordsMax: viewBlockRecordsMax };
-    for (let afterKey: string | undefined = '\0'; afterKey !== undefined;)
-      afterKey = snapshot.readRecords({ prefix: '', afterKey }, limits).at(-1)?.[0];
+    // Reading a record verifies its checksum.
+    reader
+      .snapshot()
+      .scanRecords({ prefix: '', afterKey: '\0' })
+      .forEach(() => undefined);
     return metadata;
   } finally {
     await database.close();

@@ -264,7 +264,7 @@ it('fails a scrub if a lookup returns an older value than a scan', async () => {
   await put(state, ['k7']);
   const snapshot = database.snapshot();
   const faulty = {
-    readRecords: snapshot.readRecords.bind(snapshot),
+    scanRecords: snapshot.scanRecords.bind(snapshot),
     get: (key: string) => (key.endsWith('/k7') ? old : snapshot).get(key),
   };
   const reader = new StateViewReader(faulty, { clusterId: 'c1', checksLookups: true });

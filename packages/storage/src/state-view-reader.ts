@@ -3,12 +3,12 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type DigestKeys, DigestVerifier } from './digest-verifier.ts';
 import { viewBlockBytes, viewBlockRecordsMax } from './limits.ts';
 import {
+  decodeSnapshotRecords,
   encodeSnapshotHeader,
-  encodeSnapshotRecords,
   encodeSnapshotTrailer,
   formatSnapshotId,
-  getSnapshotRecordBytes,
   type SnapshotHeader,
+  SnapshotRecordEncoder,
 } from './snapshot-file.ts';
 import type { DatabaseSnapshot, StoredRecord } from './state-database.ts';
 import { stateStorageKeyPrefix } from './state-key.ts';
@@ -18,7 +18,7 @@ import { endsRun, VerifiedRuns } from './verified-runs.ts';
 /** Consecutive bytes of a snapshot file. */
 export interface SnapshotBlock {
   readonly offset: number;
-  readonly data: Uint8Array;
+  readonly data: Uint8Array<ArrayBuffer>;
   /** Set if the file ends with these bytes. The data has then been verified, unless the node is sealed. */
   readonly end: SnapshotSummary | undefined;
 }
@@ -43,22 +43,26 @@ export interface StateViewReaderOptions {
  *
  * The first read of a block adds it to the file's hash and the state digest. The reader remembers where each block
  * begins, so that it can encode the same bytes again for a transfer that resumes.
+ *
+ * No object of a record outlives its run. Objects that lasted for a whole block would move to V8's old space, where
+ * hundreds of MiB of them accumulate before a collection.
  */
 export class StateViewReader {
   readonly header: SnapshotHeader;
-  readonly #snapshot: Pick<DatabaseSnapshot, 'get' | 'readRecords'>;
+  readonly #snapshot: Pick<DatabaseSnapshot, 'get' | 'scanRecords'>;
   readonly #checksLookups: boolean;
-  readonly #head: Buffer;
+  readonly #head: Buffer<ArrayBuffer>;
   readonly #hash: Hash;
   /** The offset of each block of records, and the key that precedes it. The last block has not been read yet. */
   readonly #starts: { readonly offset: number; readonly afterKey: string }[];
+  readonly #encoder = new SnapshotRecordEncoder();
   #verifier = new DigestVerifier(undefined);
   #runs = new VerifiedRuns();
   #records = 0;
   #trailer: SnapshotBlock | undefined;
 
   constructor(
-    snapshot: Pick<DatabaseSnapshot, 'get' | 'readRecords'>,
+    snapshot: Pick<DatabaseSnapshot, 'get' | 'scanRecords'>,
     { clusterId, checksLookups }: StateViewReaderOptions,
   ) {
     const { applied, control, restored, digest } = readStateMetadata(snapshot, clusterId);
@@ -102,35 +106,44 @@ export class StateViewReader {
     if (isUnread && this.#trailer !== undefined) return this.#trailer;
     if (isUnread && offset > start.offset)
       throw new LockstepError('invalid-input', `snapshot offset ${offset} is past the ${start.offset} bytes sent`);
-    const records = this.#snapshot.readRecords(
-      { prefix: stateStorageKeyPrefix, afterKey: start.afterKey },
-      { bytesMax: viewBlockBytes, recordsMax: viewBlockRecordsMax },
-    );
-    const last = records.at(-1);
-    if (last === undefined) return this.#finish(start.offset);
-    const data = encodeSnapshotRecords(records);
+    const { data, records, lastKey } = this.#encodeBlock(start.afterKey);
+    if (records === 0) return this.#finish(start.offset);
     if (isUnread) {
-      this.#verify(records, data);
-      if (this.#checksLookups) for (const [fullKey, value] of records) this.#checkLookup(fullKey, value);
+      this.#verify(data);
+      if (this.#checksLookups) for (const [key, value] of decodeSnapshotRecords(data)) this.#checkLookup(key, value);
       this.#hash.update(data);
-      this.#records += records.length;
-      this.#starts.push({ offset: start.offset + data.length, afterKey: last[0] });
+      this.#records += records;
+      this.#starts.push({ offset: start.offset + data.length, afterKey: lastKey });
     }
     transferList?.push(data.buffer);
     return { offset: start.offset, data, end: undefined };
   }
 
-  /** Adds a block's records to the digest. `data` is their encoding. */
-  #verify(records: readonly StoredRecord[], data: Uint8Array): void {
+  #encodeBlock(afterKey: string): {
+    readonly data: Buffer<ArrayBuffer>;
+    readonly records: number;
+    readonly lastKey: string;
+  } {
+    let records = 0;
+    let lastKey = afterKey;
+    for (const [key, value] of this.#snapshot.scanRecords({ prefix: stateStorageKeyPrefix, afterKey })) {
+      this.#encoder.add(key, value);
+      records += 1;
+      lastKey = key;
+      if (this.#encoder.bytes >= viewBlockBytes || records === viewBlockRecordsMax) break;
+    }
+    return { data: this.#encoder.take(), records, lastKey };
+  }
+
+  /** Adds a block's records to the digest. */
+  #verify(data: Buffer): void {
     if (this.#verifier.digest === undefined) return;
     const run: StoredRecord[] = [];
     const verifyRun = (): Uint8Array => this.#verifier.computeDigest(run);
     let start = 0;
-    let end = 0;
-    for (const record of records) {
-      run.push(record);
-      end += getSnapshotRecordBytes(record);
-      if (end < data.length && !endsRun(record[0])) continue;
+    for (const [key, value, end] of decodeSnapshotRecords(data)) {
+      run.push([key, value]);
+      if (end < data.length && !endsRun(key)) continue;
       this.#verifier.addDigest(this.#runs.getDigest(data.subarray(start, end), verifyRun));
       run.length = 0;
       start = end;

@@ -45,6 +45,7 @@ export class StateView {
   #readAhead: { readonly offset: number; readonly block: Promise<SnapshotBlock> } | undefined;
   /** End of the furthest read. Only a read beyond it counts as progress. */
   #progressOffset = 0;
+  #encodedBytes = 0;
   #stallTimer: NodeJS.Timeout | undefined;
   #closing: Promise<void> | undefined;
   /** The keys that the thread has. */
@@ -155,7 +156,7 @@ export class StateView {
     const { resources } = this.#options;
     if (this.#isReusable && runs !== undefined && this.#keys !== undefined) resources.keepRuns(this.#keys, runs);
     this.#keys = undefined;
-    if (this.#isReusable) resources.keepThread(this.#thread);
+    if (this.#isReusable) resources.returnThread(this.#thread, this.#encodedBytes);
     else await this.#thread.stop();
     this.#options.onClosed();
   }
@@ -163,17 +164,27 @@ export class StateView {
   async #loadBlock(offset: number): Promise<SnapshotBlock> {
     const cached = this.#block;
     if (cached !== undefined && offset >= cached.offset && offset < cached.offset + cached.data.length) return cached;
-    const block = await (this.#readAhead?.offset === offset
-      ? this.#readAhead.block
-      : this.#thread.call('read', offset));
+    const block = await (this.#readAhead?.offset === offset ? this.#readAhead.block : this.#requestBlock(offset));
     this.#block = block;
     const next = block.offset + block.data.length;
     if (block.end === undefined && !this.signal.aborted && this.#readAhead?.offset !== next) {
-      this.#readAhead = { offset: next, block: this.#thread.call('read', next) };
+      this.#readAhead = { offset: next, block: this.#requestBlock(next) };
       // The read that needs this block reports its error.
       this.#readAhead.block.catch(() => undefined);
     }
     return block;
+  }
+
+  /**
+   * Copies a block into this thread's memory, and frees the original at once. Until a collection, the originals would
+   * fill the glibc arena of each view's thread in turn, and the arenas would keep that memory.
+   */
+  async #requestBlock(offset: number): Promise<SnapshotBlock> {
+    const block = await this.#thread.call('read', offset);
+    const data = Buffer.from(block.data);
+    block.data.buffer.transfer(0);
+    this.#encodedBytes += data.length;
+    return { ...block, data };
   }
 
   /** Closes the view because of `error`, and returns the first reason for which it closed. */

@@ -5,6 +5,13 @@ import { StorageThread } from './storage-thread.ts';
 
 /** How long a thread waits for the next view. It covers the interval of the recent snapshots of `lockstep up`. */
 const spareViewThreadMs = 60_000;
+/**
+ * Bytes of snapshots after which a thread is replaced. Its heap has the limits of the node's, so it would otherwise
+ * collect its garbage only after hundreds of MiB.
+ */
+const viewThreadBytesMax = 64 * 1024 * 1024;
+/** The garbage of opening a view, which counts toward `viewThreadBytesMax`. */
+const viewOverheadBytes = 2 * 1024 * 1024;
 
 export type ViewThread = StorageThread<StateViewCalls>;
 
@@ -16,6 +23,7 @@ export class ViewResources {
   #spare: { readonly thread: ViewThread; readonly timer: NodeJS.Timeout } | undefined;
   #verified: { readonly hashKey: KeyObject; readonly versions: string; readonly runs: Uint8Array } | undefined;
   #stopping: Promise<unknown> = Promise.resolve();
+  readonly #encodedBytes = new WeakMap<ViewThread, number>();
   readonly #spareMs: number;
 
   constructor(spareMs: number = spareViewThreadMs) {
@@ -28,8 +36,11 @@ export class ViewResources {
     return new StorageThread<StateViewCalls>(new URL('./state-view-main.ts', import.meta.url));
   }
 
-  /** Keeps a thread that has closed its view, instead of any other. */
-  keepThread(thread: ViewThread): void {
+  /** Takes back a thread that has encoded `bytes` and closed its view. Keeps it instead of any other, or ends it. */
+  returnThread(thread: ViewThread, bytes: number): void {
+    const totalBytes = (this.#encodedBytes.get(thread) ?? 0) + viewOverheadBytes + bytes;
+    if (totalBytes > viewThreadBytesMax) return this.#stop(thread);
+    this.#encodedBytes.set(thread, totalBytes);
     this.#stopSpare();
     this.#spare = { thread, timer: setTimeout(() => this.#stopSpare(), this.#spareMs).unref() };
   }
@@ -53,8 +64,11 @@ export class ViewResources {
 
   #stopSpare(): void {
     const thread = this.#takeSpare();
-    if (thread !== undefined)
-      this.#stopping = Promise.allSettled([this.#stopping, thread.stop()]).then(() => undefined);
+    if (thread !== undefined) this.#stop(thread);
+  }
+
+  #stop(thread: ViewThread): void {
+    this.#stopping = Promise.allSettled([this.#stopping, thread.stop()]).then(() => undefined);
   }
 
   #takeSpare(): ViewThread | undefined {

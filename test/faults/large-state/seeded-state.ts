@@ -159,14 +159,10 @@ export async function scanSeededRecords(dataDirectory: string, mount: string): P
     let bytes = 0;
     const snapshot = database.snapshot();
     const prefix = mountPrefix(MountId(mount));
-    const read = (afterKey = prefix) =>
-      snapshot.readRecords({ prefix, afterKey }, { bytesMax: entryBytes, recordsMax: 1_000 });
-    for (let batch = read(); batch.length > 0; batch = read(batch.at(-1)?.[0])) {
-      for (const [key, value] of batch) {
-        hash.update(key).update(value);
-        bytes += key.length + value.length;
-      }
-      count += batch.length;
+    for (const [key, value] of snapshot.scanRecords({ prefix, afterKey: prefix })) {
+      hash.update(key).update(value);
+      bytes += key.length + value.length;
+      count += 1;
     }
     return { mount, count, bytes, sha256: hash.digest('hex') };
   });
