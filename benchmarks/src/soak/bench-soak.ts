@@ -16,7 +16,7 @@ import { prepareTeam } from '../fleet/enroll-hosts.ts';
 import { setUpExpiringCredentials } from '../scale/expiring-credentials.ts';
 import { LoadClientPool } from '../vault/clients.ts';
 import { ChangingFleet } from './changing-fleet.ts';
-import { formatSamples, type SoakSample, takeSample } from './soak-samples.ts';
+import { formatSamples, minutesPerRow, sampleHeaps, type SoakSample, takeSample } from './soak-samples.ts';
 
 interface SoakOptions {
   readonly minutes: number;
@@ -102,8 +102,10 @@ async function benchSoak(options: SoakOptions, report: WriteLine, print: WriteLi
       runRoundsForMinute(fleet, roundsPerMinute),
       backUp(cluster, backupFolder),
     ]);
-    // No request runs during a sample, because its garbage collection would delay them.
-    samples.push({ minute, ...(await takeSample({ cluster, load, probeFolder: folder, backupFolder })) });
+    const sample = { minute, ...takeSample({ cluster, load, backupFolder }) };
+    // A forced collection in each minute would hide the garbage that a node accumulates.
+    const endsRow = minute % minutesPerRow === 0 || minute === minutes;
+    samples.push(endsRow ? { ...sample, heaps: await sampleHeaps(cluster, folder) } : sample);
     report(JSON.stringify(samples.at(-1)));
   }
   print(formatSamples(samples));

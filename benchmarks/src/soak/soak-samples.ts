@@ -13,70 +13,72 @@ import { type HeapSample, sampleHeap } from './heap-probe.ts';
 export interface SoakSample {
   readonly minute: number;
   readonly requests: number;
+  /** Requests that were refused, or whose outcome is unknown. */
   readonly failed: number;
+  /** Requests that were still waiting for a connection when the minute ended. */
+  readonly unsent: number;
   readonly p50_ms: number;
   readonly p99_ms: number;
-  readonly heap_mib: number;
   readonly anonymous_mib: number;
   readonly data_mib: number;
   readonly audit_mib: number;
   readonly backups_mib: number;
+  /** Set only at the end of a row. */
+  readonly heaps?: SoakHeaps;
+}
+
+interface SoakHeaps {
   readonly nodes: readonly HeapSample[];
   /** The benchmark's own process, in which the agents run. */
   readonly agents: HeapSample;
 }
 
-const columns = [
-  'p50_ms',
-  'p99_ms',
-  'heap_mib',
-  'anonymous_mib',
-  'data_mib',
-  'audit_mib',
-  'backups_mib',
-] as const satisfies readonly (keyof SoakSample)[];
+type Figure = Exclude<keyof SoakSample, 'heaps'>;
 
-const minutesPerRow = 10;
+const meanColumns = ['p50_ms', 'p99_ms', 'anonymous_mib', 'data_mib', 'audit_mib', 'backups_mib'] as const;
+const totalColumns = ['failed', 'unsent'] as const;
 
-/** Measures the nodes after a garbage collection. `probeFolder` is where their `heap-probe.ts` writes. */
-export async function takeSample(sources: {
+export const minutesPerRow = 10;
+
+export function takeSample(sources: {
   readonly cluster: TestCluster;
   readonly load: LoadResult;
-  readonly probeFolder: string;
   readonly backupFolder: string;
-}): Promise<Omit<SoakSample, 'minute'>> {
-  const { cluster, load, probeFolder, backupFolder } = sources;
+}): Omit<SoakSample, 'minute'> {
+  const { cluster, load, backupFolder } = sources;
   const { requests, refused, unknown, unsent = 0, p50_ms, p99_ms } = summarizeLoadResult(load);
-  const nodes = await sampleHeaps(cluster, probeFolder);
   const auditSizes = cluster.nodes.map(({ folder }) => readFolderMebibytes(join(folder, 'audit')));
   return {
     requests,
-    failed: refused + unknown + unsent,
+    failed: refused + unknown,
+    unsent,
     p50_ms,
     p99_ms,
-    heap_mib: Math.max(...nodes.map(({ heap_mib }) => heap_mib)),
     anonymous_mib: readLargestNodeMemory(cluster).anonymous,
     data_mib: Math.max(...readNodeDiskMebibytes(cluster)),
     audit_mib: Math.round(Math.max(...auditSizes)),
     backups_mib: Number(readFolderMebibytes(backupFolder).toFixed(1)),
-    nodes,
-    agents: sampleHeap(),
   };
 }
 
-/** Formats a row for every ten minutes, with their mean figures and their total of failed requests. */
+/** Formats a row for every ten minutes, with their mean figures, the last heap, and their totals of requests. */
 export function formatSamples(samples: readonly SoakSample[]): string {
   const periods = Map.groupBy(samples, ({ minute }) => Math.ceil(minute / minutesPerRow));
   const rows = [...periods.values()].map((period) => {
-    const sum = (name: 'failed' | (typeof columns)[number]): number =>
-      period.reduce((total, sample) => total + sample[name], 0);
-    const means = columns.map((name) => (sum(name) / period.length).toFixed(1));
-    return [`${period[0]?.minute}-${period.at(-1)?.minute}`, ...means, String(sum('failed'))];
+    const sum = (name: Figure): number => period.reduce((total, sample) => total + sample[name], 0);
+    const heaps = period.at(-1)?.heaps?.nodes ?? [];
+    return [
+      `${period[0]?.minute}-${period.at(-1)?.minute}`,
+      ...meanColumns.map((name) => (sum(name) / period.length).toFixed(1)),
+      Math.max(...heaps.map(({ heap_mib }) => heap_mib)).toFixed(1),
+      ...totalColumns.map((name) => String(sum(name))),
+    ];
   });
-  return formatMultiColumnTable(['minutes', ...columns, 'failed'], rows);
+  return formatMultiColumnTable(['minutes', ...meanColumns, 'heap_mib', ...totalColumns], rows);
 }
 
-async function sampleHeaps(cluster: TestCluster, folder: string): Promise<readonly HeapSample[]> {
+/** Measures the heaps after a forced garbage collection. `folder` is where the nodes' `heap-probe.ts` writes. */
+export async function sampleHeaps(cluster: TestCluster, folder: string): Promise<SoakHeaps> {
   const samples: HeapSample[] = [];
   for (const { name, process: child } of cluster.nodes) {
     assert(child.isRunning && child.pid !== undefined, `${name} has stopped`);
@@ -86,5 +88,5 @@ async function sampleHeaps(cluster: TestCluster, folder: string): Promise<readon
     samples.push(JSON.parse(readFileSync(file, 'utf8')));
     rmSync(file);
   }
-  return samples;
+  return { nodes: samples, agents: sampleHeap() };
 }
