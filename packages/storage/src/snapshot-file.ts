@@ -90,9 +90,13 @@ export class SnapshotRecordEncoder {
   #buffer = Buffer.alloc(0);
   #bytes = 0;
 
-  /** Size of the records since the last `take`. */
+  /** Size of the records since the last `clear`. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  clear(): void {
+    this.#bytes = 0;
   }
 
   /** Copies a record. Records must be added in byte order of their keys. */
@@ -109,16 +113,15 @@ export class SnapshotRecordEncoder {
     this.#bytes = end;
   }
 
-  /** Removes the records, and returns them in a buffer of their own. */
-  take(): Buffer<ArrayBuffer> {
+  /** Returns the records in a buffer of their own. */
+  copy(): Buffer<ArrayBuffer> {
     const data = Buffer.allocUnsafeSlow(this.#bytes);
     this.#buffer.copy(data);
-    this.#bytes = 0;
     return data;
   }
 }
 
-/** Yields the records of `SnapshotRecordEncoder.take`, each with the offset of its end. It validates nothing. */
+/** Yields the records of `SnapshotRecordEncoder.copy`, each with the offset of its end. It validates nothing. */
 export function* decodeSnapshotRecords(data: Buffer): Generator<readonly [key: string, value: Buffer, end: number]> {
   for (let offset = 0; offset < data.length;) {
     const valueOffset = offset + 7 + data.readUInt16BE(offset + 1);

@@ -201,8 +201,8 @@ export class DatabaseSnapshot implements AsyncDisposable {
   }
 
   /**
-   * Yields the records under `prefix` that follow `afterKey`. A value is valid only until this thread's next read of
-   * any database, so copy or use it at once.
+   * Yields the records under `prefix` that follow `afterKey`. The next step of the scan overwrites a value, and so
+   * does any other read in this thread. Copy or use it at once.
    */
   *scanRecords({ prefix, afterKey }: { readonly prefix: string; readonly afterKey: string }): Generator<StoredRecord> {
     try {

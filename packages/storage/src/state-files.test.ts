@@ -273,6 +273,27 @@ it('fails a scrub if a lookup returns an older value than a scan', async () => {
   await state.close();
 });
 
+it('encodes a block of a view again after a scan has failed halfway', async () => {
+  await createClosedState(100);
+  await using database = new StateDatabase(path);
+  const snapshot = database.snapshot();
+  let isFailing = false;
+  const faulty = {
+    get: snapshot.get.bind(snapshot),
+    *scanRecords(range) {
+      yield* snapshot.scanRecords(range).take(isFailing ? 3 : Number.POSITIVE_INFINITY);
+      if (isFailing) throw new Error('read error');
+    },
+  };
+  const reader = new StateViewReader(faulty, { clusterId: 'c1', checksLookups: false });
+  const offset = reader.read(0).data.length;
+  const { data } = reader.read(offset);
+  isFailing = true;
+  expect(() => reader.read(offset)).toThrow('read error');
+  isFailing = false;
+  expect(Buffer.compare(reader.read(offset).data, data)).toBe(0);
+});
+
 it('reads and lists keys of the maximum length, and finds no longer ones', async () => {
   await using state = await open();
   const stem = 'x'.repeat(storageKeyBytesMax - 1);

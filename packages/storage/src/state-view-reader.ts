@@ -124,6 +124,7 @@ export class StateViewReader {
     readonly records: number;
     readonly lastKey: string;
   } {
+    this.#encoder.clear();
     let records = 0;
     let lastKey = afterKey;
     for (const [key, value] of this.#snapshot.scanRecords({ prefix: stateStorageKeyPrefix, afterKey })) {
@@ -132,7 +133,7 @@ export class StateViewReader {
       lastKey = key;
       if (this.#encoder.bytes >= viewBlockBytes || records === viewBlockRecordsMax) break;
     }
-    return { data: this.#encoder.take(), records, lastKey };
+    return { data: this.#encoder.copy(), records, lastKey };
   }
 
   /** Adds a block's records to the digest. */

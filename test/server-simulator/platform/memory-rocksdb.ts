@@ -6,7 +6,7 @@ import { applyRows, openTable, readRange, type Row, syncTable, type Table, toRow
 interface RangeOptions {
   readonly start: Buffer;
   readonly end: Buffer;
-  readonly limit: number;
+  readonly limit?: number;
   readonly exclusiveStart?: boolean;
 }
 
@@ -54,7 +54,7 @@ export class Transaction {
     return lostPrefix !== undefined && key.startsWith(lostPrefix) ? undefined : this.#table.get(key);
   }
 
-  getRange({ start, end, limit, exclusiveStart = false }: RangeOptions): readonly object[] {
+  getRange({ start, end, limit = -1, exclusiveStart = false }: RangeOptions): readonly object[] {
     const range = { [exclusiveStart ? 'gt' : 'gte']: start, lt: end, limit, reverse: false };
     return readRange(this.#table, range).map(([key, value]) => ({ key: key?.toString(), value }));
   }
