@@ -19,7 +19,10 @@ export type FormHints = {
   readonly returnsOnlyCopy?: boolean;
   /** An effect of a creation that cannot be undone. The console asks first. `{FIELD}` stands for a field's value. */
   readonly creationEffect?: string;
-  /** Path of a list, relative to the mount, whose entries a deletion of the resource also deletes. */
+  /**
+   * Path of a list, relative to the mount, whose entries a deletion of the resource also deletes. `{name}` stands for the
+   * name of the resource.
+   */
   readonly deletedList?: string;
   /** True if another route manages the same resources. */
   readonly hidden?: boolean;

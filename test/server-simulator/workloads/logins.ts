@@ -3,7 +3,7 @@
 import { createHmac, generateKeyPairSync } from 'node:crypto';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { restoreAfter } from '../faults/rollbacks.ts';
-import { startSequence } from '../model/oracle.ts';
+import { startChecks, startSequence } from '../model/oracle.ts';
 import { Validity } from '../model/validity.ts';
 import { createJwtLogin, type JwtLogin } from '../jwt.ts';
 import type { Operations, Workload, WorkloadRun } from '../workload.ts';
@@ -155,9 +155,12 @@ async function useMfa(
 ): Promise<void> {
   const { call, write, remove, fail, cluster } = world;
   const expect = startSequence(world, 3_000);
+  const check = startChecks(world, 'wrongly-denied');
   const enforcement = `identity/mfa/login-enforcement/${name}`;
   const { entity_id } = (await expect('jwt', true, logIn(name))).auth;
   await write(`${totp}/admin-import`, { method_id, entity_id, key: totpKey });
+  const enrolled = await expect('mfa/enrollments', true, call('list', `${totp}/${method_id}/enrollments`));
+  check(enrolled.body.toString().includes(entity_id), 'mfa/enrollments');
   const createGroup = () => write<{ id: string }>('identity/group', { name, member_entity_ids: entity_id });
   const target = random.chance(0.5)
     ? { identity_entity_ids: entity_id }

@@ -1,8 +1,9 @@
 export const mfaConfigStorageKey = 'mfa-config';
+export const mfaSecretsPrefix = 'mfa-secrets/';
 export const pendingLoginPrefix = 'mfa-login/';
 
 export function mfaSecretsStorageKey(entityId: string): string {
-  return `mfa-secrets/${entityId}`;
+  return `${mfaSecretsPrefix}${entityId}`;
 }
 
 export function pendingLoginStorageKey(id: string): string {

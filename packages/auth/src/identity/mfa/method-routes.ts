@@ -67,6 +67,7 @@ export function createMethodRoutes(runtime: MfaEngineRuntime): readonly Route<Id
         noun: 'MFA method',
         common: ['issuer', 'method_name'],
         properties: { method_name: readBackFrom('name') },
+        deletedList: 'mfa/method/totp/{name}/enrollments',
       },
       handle: (call, input) => writeMethod(call, runtime.readConfigs(call), input),
     }),

@@ -8,13 +8,17 @@ import {
   textField,
   refuseNull,
 } from '@lockstep/contract/fields';
+import { listPageFields } from '@lockstep/contract/list-page';
 import { Secret } from '@lockstep/contract/secret';
 import { renderQrCodePng } from '@lockstep/otp/barcode';
 import { decodeBase32 } from '@lockstep/otp/base32';
 import { totpSecretBytesMax } from '@lockstep/otp/limits';
 import { buildOtpauthUrl, type TotpParameters } from '@lockstep/otp/totp';
 import type { IdentityFact, MfaMethod, MfaSecret } from '../facts.generated.ts';
+import { listRecords } from '../list-records.ts';
 import { readEntity } from '../read-identity.ts';
+import { summarizeEntity } from '../replies.ts';
+import { mfaSecretsPrefix } from './keys.ts';
 import { mfaNameLengthMax } from './limits.ts';
 import type { MfaEngineRuntime } from './mfa-runtime.ts';
 import { findMfaMethod, listMfaMethods } from './namespaces.ts';
@@ -50,6 +54,24 @@ interface Enrollment {
 
 export function createSecretRoutes(runtime: MfaEngineRuntime): readonly Route<IdentityFact>[] {
   return [
+    route.reviewed({
+      operation: 'list',
+      path: 'mfa/method/totp/:method_id/enrollments',
+      summary: "List this namespace's entities that have a secret of a TOTP method",
+      fields: { method_id: methodField, ...listPageFields },
+      handle: async (call, input) => {
+        // A deleted method's secrets remain stored until the entity's next enrollment.
+        if (findMfaMethod(runtime.readConfigs(call), input.method_id) === undefined)
+          throw new LockstepError('not-found', '');
+        const entities = await listRecords(call, mfaSecretsPrefix, input, (id) =>
+          readMfaSecrets(call.state, id).some(({ methodId }) => methodId === input.method_id)
+            ? readEntity(call.state, id)
+            : undefined,
+        );
+        const info = entities.map((entity) => [entity.id, summarizeEntity(call, entity)] as const);
+        return { reply: { data: { keys: entities.map(({ id }) => id), key_info: Object.fromEntries(info) } } };
+      },
+    }),
     route.reviewed({
       operation: 'write',
       path: 'mfa/method/totp/generate',
