@@ -59,8 +59,16 @@ function parseLease(data: JsonObject): Lease {
   };
 }
 
+/**
+ * Renews a lease for as long as its last issuance or renewal did. Without an increment, the server would apply the
+ * role's default, which can shorten the lease. The lease is read first, because its holder may have renewed it.
+ */
 export async function renewLease(request: Requester, id: string): Promise<void> {
-  await request('sys/leases/renew', { method: 'POST', precondition: { exempt: 'unique-id' }, body: { lease_id: id } });
+  const { data } = await request('sys/leases/search', { query: { prefix: id, limit: 1 } });
+  const [lease] = asObjectArray(data['leases']).map(parseLease);
+  if (lease?.id !== id) throw new Error(`The lease ${id} has ended.`);
+  const body = { lease_id: id, increment: Math.ceil((lease.untilMs - lease.fromMs) / 1_000) };
+  await request('sys/leases/renew', { method: 'POST', precondition: { exempt: 'unique-id' }, body });
 }
 
 /** Returns a path at which the token may revoke a lease. A team's member must name the lease in the path. */
