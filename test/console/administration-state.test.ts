@@ -511,5 +511,6 @@ browserTest('asks before a logout discards the input of this tab, or of another'
   expect(await input.inputValue()).toBe('unsaved');
   await input.fill('');
   await findButton(page, 'Log out').click();
+  await findButton(page.getByRole('dialog', { name: 'Log out?' }), 'Log out').click();
   await page.getByRole('heading', { name: /^Log in to/ }).waitFor();
 });

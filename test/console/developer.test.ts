@@ -262,6 +262,7 @@ describe('session', () => {
     await waitForUser(page, 'ada');
     await page.route('**/sys/console/session', (route) => route.abort());
     await page.getByRole('button', { name: 'Log out' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Log out' }).click();
     await page.getByRole('alert').getByText('no response from this node').waitFor();
     await waitForUser(page, 'ada');
   });

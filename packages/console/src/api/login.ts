@@ -95,13 +95,20 @@ export async function extendSession(): Promise<void> {
   await callApi(sessionPath, { ...cookie, method: 'POST', precondition: { exempt: 'login' } });
 }
 
+/** A root token is kept, because it may be the only one. One from `lockstep console` has a parent. */
+export function isRevokedByLogout(login: Login): boolean {
+  const { policies, display_name: name } = login.self;
+  return usesCookie(login) || !asStringArray(policies).includes('root') || name === 'token-console';
+}
+
 /**
- * Revokes the token, unless it is a root token, which may be the only one. One from `lockstep console` has a parent.
+ * Ends the login, and revokes its token if {@link isRevokedByLogout}.
  *
  * @returns A message for the login page, or an empty string.
  * @throws {ApiError} if no node responded, so that the browser still has the cookie.
  */
 export async function logOut(login: Login, tokenNamespace: string): Promise<string> {
+  if (!isRevokedByLogout(login)) return '';
   if (!usesCookie(login)) {
     const options = {
       ...login.credentials,
@@ -110,8 +117,6 @@ export async function logOut(login: Login, tokenNamespace: string): Promise<stri
       body: {},
       namespace: tokenNamespace,
     } as const;
-    if (asStringArray(login.self['policies']).includes('root') && login.self['display_name'] !== 'token-console')
-      return '';
     return await callApi('auth/token/revoke-self', options).then(() => '', describeFailedRevocation);
   }
   try {

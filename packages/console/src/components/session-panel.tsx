@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useContext, useState } from 'preact/hooks';
 import { asNumber, asString, type JsonObject } from '../api/fields.ts';
-import { logOut, usesCookie } from '../api/login.ts';
+import { isRevokedByLogout, logOut, usesCookie } from '../api/login.ts';
 import { useSession } from '../api/session.ts';
 import { usePasswordPath } from '../api/use-password-path.ts';
 import { buildLink } from '../router.ts';
@@ -10,20 +10,27 @@ import { ActionButton } from './action.tsx';
 import { ConfirmDialog } from './confirm-button.tsx';
 import { DraftContext } from '../forms/use-draft.ts';
 
+const inputWarning = 'You have input that is not saved, in this tab or another. It cannot be restored after a logout.';
+// Another tab or program may have used the token, so the page cannot know whether it has leases.
+const revocationWarning =
+  'This revokes your token. The database accounts and other leases that you obtained with it end at once, ' +
+  'as do its child tokens and its pending invitations.';
+
 /** Shows the user and the token's remaining time, and renews or ends the login. */
 export function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (self: JsonObject) => void }): JSX.Element {
   const session = useSession();
   // The selected namespace may be locked or deleted, so manage the token in its own one.
   const { self, request, end, tokenNamespace: namespace } = session;
   const { dropAll, hasAny } = useContext(DraftContext);
-  const [isAsking, setAsking] = useState(false);
+  const [question, setQuestion] = useState<{ readonly hasInput: boolean }>();
   const password = usePasswordPath();
   const mayEnroll =
     session.namespace !== namespace || session.permissions.can('identity/mfa/method/totp/generate', 'update');
   const now = useNow(5000);
   const until = Date.parse(asString(self['expire_time']));
   const from = asNumber(self['creation_time']) * 1000;
-  const isExpiringSoon = until - now < (until - from) / 3;
+  // A renewal grants the first TTL again, so an earlier one could shorten the login.
+  const isExpiringSoon = until - now < (asNumber(self['creation_ttl']) * 1000) / 3;
   const renewToken = async (): Promise<void> => {
     await request('auth/token/renew-self', { method: 'POST', precondition: { exempt: 'login' }, body: {}, namespace });
     onTokenRenewed((await request('auth/token/lookup-self', { namespace })).data);
@@ -32,6 +39,11 @@ export function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (sel
     const reason = await logOut(session, namespace);
     dropAll();
     end(reason);
+  };
+  const ask = async (): Promise<void> => {
+    const hasInput = await hasAny();
+    if (hasInput || isRevokedByLogout(session)) setQuestion({ hasInput });
+    else await leave();
   };
   return (
     <div class="session">
@@ -49,17 +61,17 @@ export function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (sel
         <a href={buildLink('password')}>Change password</a>
       ) : null}
       {asString(self['entity_id']) !== '' && mayEnroll ? <a href={buildLink('two-factor')}>Two-factor login</a> : null}
-      <ActionButton onAction={async () => ((await hasAny()) ? setAsking(true) : await leave())}>Log out</ActionButton>
-      {isAsking ? (
+      <ActionButton onAction={ask}>Log out</ActionButton>
+      {question === undefined ? null : (
         <ConfirmDialog
           label="Log out"
-          question="Log out and discard your unsaved input?"
+          question={question.hasInput ? 'Log out and discard your unsaved input?' : 'Log out?'}
           onConfirm={leave}
-          onClose={() => setAsking(false)}
+          onClose={() => setQuestion(undefined)}
         >
-          You have input that is not saved, in this tab or another. It cannot be restored after a logout.
+          {question.hasInput ? inputWarning : null} {isRevokedByLogout(session) ? revocationWarning : null}
         </ConfirmDialog>
-      ) : null}
+      )}
     </div>
   );
 }

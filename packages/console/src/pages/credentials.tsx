@@ -112,7 +112,10 @@ function NewAccountDialog({ issued, onClose }: { readonly issued: Issued; readon
       text={`${JSON.stringify(data, undefined, 2)}\n`}
       onClose={onClose}
     >
-      <p>These credentials cannot be shown again. Copy or download them before you close this dialog.</p>
+      <p>
+        These credentials cannot be shown again. Copy or download them before you close this dialog. The account ends
+        with your login.
+      </p>
       <IssuedCredentials {...issued} />
     </OnlyCopyDialog>
   );
