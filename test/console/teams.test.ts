@@ -526,3 +526,13 @@ test('"Add a person" asks for what the CLI takes as an option', async () => {
     await press(page, 'Done');
   }
 });
+
+test('"Add a person" names the newer change that refuses it', async () => {
+  const page = await openNewTeam('dock', () => hire(node.client, 'ida', {}, 'dock'));
+  await page.getByRole('button', { name: 'Remove ida' }).waitFor();
+  await press(page, 'Add a person');
+  await page.getByRole('textbox', { name: 'Name' }).fill('vic');
+  await hire(node.client, 'xia', { lead: true }, 'dock');
+  await press(page, 'Add');
+  await page.getByRole('dialog').getByRole('alert').getByText('people > xia (added)').waitFor();
+});

@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import { useMemo, useRef, useState } from 'preact/hooks';
 import { type ApiResponse, callApi, type Credentials, hasStatus } from './api/request.ts';
 import { parseAuthorizationRequest } from './api/authorization.ts';
+import { explainConflicts } from './api/explain-conflicts.ts';
 import { asString } from './api/fields.ts';
 import { type Login, lookUpOwnToken } from './api/login.ts';
 import { isWithinNamespace, normalizeNamespace } from './api/namespace-path.ts';
@@ -122,7 +123,7 @@ function createSession(
     homeCache: new Map(),
     replace,
     end,
-    request: async (path, options) => {
+    request: explainConflicts(async (path, options) => {
       try {
         return await callApi(path, { namespace, ...options, ...credentials }, setWaiting);
       } catch (error) {
@@ -130,7 +131,7 @@ function createSession(
         if (hasStatus(error, 403) && !(await isTokenValid(credentials))) end(expiredMessage);
         throw error;
       }
-    },
+    }),
   };
 }
 

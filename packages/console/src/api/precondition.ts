@@ -1,6 +1,18 @@
+import type { JsonObject } from './fields.ts';
+
 /** The server's tokens for the reads that a page shows. A read that was denied contributes none. */
 export interface SeenState {
   readonly tokens: readonly string[];
+  /** The reads themselves, from which `explainConflicts` finds what has changed. */
+  readonly reads: readonly SeenRead[];
+}
+
+export interface SeenRead {
+  readonly path: string;
+  readonly query: { readonly [name: string]: string | number | undefined };
+  /** Undefined for the selected namespace. */
+  readonly namespace: string | undefined;
+  readonly data: JsonObject;
 }
 
 /** A value with the state of the reads that produced it. */
@@ -38,15 +50,15 @@ interface ReadOnlyState extends SeenState {
   readonly isQuery: true;
 }
 
-export const unknownState: SeenState = { tokens: [] };
+export const unknownState: SeenState = { tokens: [], reads: [] };
 
 export function joinStates(...states: readonly SeenState[]): SeenState {
-  return { tokens: states.flatMap(({ tokens }) => tokens) };
+  return { tokens: states.flatMap(({ tokens }) => tokens), reads: states.flatMap(({ reads }) => reads) };
 }
 
 export function parseState(headers: Headers | undefined): SeenState {
   const token = headers?.get('X-Lockstep-State') ?? '';
-  return token === '' ? unknownState : { tokens: [token] };
+  return token === '' ? unknownState : { tokens: [token], reads: [] };
 }
 
 /** Returns the headers that state a precondition. A read without one asks for its state. */
