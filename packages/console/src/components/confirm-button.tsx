@@ -41,7 +41,9 @@ export function ConfirmButton({ name, ...props }: ConfirmProps & { readonly name
  * Asks for confirmation. The dialog stays open and shows the error if the action fails. It keeps the properties with
  * which it opened, so that a refresh of the page changes neither the question nor the state that `onConfirm` names.
  */
-export function ConfirmDialog(current: ConfirmProps & { readonly onClose: () => void }): JSX.Element {
+export function ConfirmDialog(
+  current: ConfirmProps & { readonly onClose: () => void; readonly hasInput?: boolean },
+): JSX.Element {
   const [props] = useState(current);
   const { label, holder = '', confirmation, change, isDangerous = true } = props;
   const [isReady, setReady] = useState(change === undefined);
@@ -51,7 +53,7 @@ export function ConfirmDialog(current: ConfirmProps & { readonly onClose: () => 
     if (isOutdated) reloadPage();
   };
   return (
-    <Dialog title={props.question} onClose={onClose}>
+    <Dialog title={props.question} onClose={onClose} hasInput={current.hasInput === true}>
       {holder === '' ? null : (
         <p>
           It is held by <bdi>{holder}</bdi>.

@@ -1,5 +1,5 @@
 import { type ComponentChildren, type Context, createContext, type JSX } from 'preact';
-import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ErrorMessage } from './notices.tsx';
 import { useAction } from './action.tsx';
 import { ServerWarnings } from './server-warnings.tsx';
@@ -87,13 +87,16 @@ interface SelectFieldProps {
   readonly onChange?: (value: string) => void;
 }
 
+/** A value that is not among the choices stays selected, because the browser would silently select another. */
 export function SelectField({ name, label, value = '', choices, onChange }: SelectFieldProps): JSX.Element {
   const id = useId();
+  const isOffered = value === '' || choices.some((choice) => choice.value === value);
+  const options = isOffered ? choices : [...choices, { value, label: `${value} (no longer offered)` }];
   return (
     <div class="field">
       <label for={id}>{label}</label>
       <select id={id} name={name} onChange={(event) => onChange?.(event.currentTarget.value)}>
-        {choices.map((choice) => (
+        {options.map((choice) => (
           <option key={choice.value} value={choice.value} selected={choice.value === value || undefined}>
             {choice.label}
           </option>
@@ -110,12 +113,22 @@ interface DialogProps {
   readonly isWide?: boolean;
   /** True if it shows the result of the latest action. Other dialogs omit the warnings of earlier changes. */
   readonly isResult?: boolean;
+  /** True if `onClose` would discard input. Escape then leaves the dialog open. */
+  readonly hasInput?: boolean;
 }
 
 /** Native modal dialog, which traps focus, closes on Escape and hides the page from screen readers. */
-export function Dialog({ title, onClose, children, isWide = false, isResult = false }: DialogProps): JSX.Element {
+export function Dialog({
+  title,
+  onClose,
+  children,
+  isWide = false,
+  isResult = false,
+  hasInput = false,
+}: DialogProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
+  const [isCloseRefused, setCloseRefused] = useState(false);
   useLayoutEffect(() => {
     markOpener();
     // Browsers do not restore the focus when a dialog is removed from the DOM.
@@ -125,13 +138,19 @@ export function Dialog({ title, onClose, children, isWide = false, isResult = fa
   useLayoutEffect(() => {
     if (dialog.current?.open === false) dialog.current.showModal();
   });
-  // Closing would not stop a request that has been sent, and would hide its result.
-  const close = (): void => (dialog.current?.querySelector('form[data-busy]') ? dialog.current.showModal() : onClose());
+  const close = (): void => {
+    // Closing would not stop a request that has been sent, and would hide its result.
+    if (dialog.current?.querySelector('form[data-busy]')) return dialog.current.showModal();
+    if (!hasInput) return onClose();
+    dialog.current?.showModal();
+    setCloseRefused(true);
+  };
   return (
     <dialog ref={dialog} class={isWide ? 'wide' : undefined} aria-labelledby={id} onClose={close}>
       <h2 id={id}>{title}</h2>
       <ServerWarnings omitsEarlierChanges={!isResult} />
       {children}
+      {isCloseRefused && hasInput ? <p role="status">To discard your input, select "Cancel".</p> : null}
     </dialog>
   );
 }

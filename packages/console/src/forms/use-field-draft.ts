@@ -10,7 +10,10 @@ export interface FieldDraft {
     name: string,
     initial?: string,
   ) => { readonly value: string; readonly onInput: (value: string) => void };
-  /** Returns the properties of a selection. It is kept with the text, and is no unsaved input by itself. */
+  /**
+   * Returns the properties of a selection. It is kept with the text, and is no unsaved input by itself. `initial` is kept
+   * too, so that the text does not move to another choice when the default changes.
+   */
   readonly choice: (
     name: string,
     initial?: string,
@@ -25,18 +28,20 @@ export interface FieldDraft {
 export function useFieldDraft(key: string): FieldDraft {
   const draft = useDraft<Values>(key);
   const [values, setValues] = useState(draft.value ?? {});
+  const initialChoices = new Map<string, string>();
   const change = (name: string, value: string, isKept: boolean): void => {
-    const changed = { ...values, ...draft.get(), [name]: value };
+    const changed = { ...Object.fromEntries(initialChoices), ...values, ...draft.get(), [name]: value };
     setValues(changed);
-    if (isKept) draft.set(Object.values(changed).some((one) => one !== '') ? changed : undefined);
+    const hasText = Object.entries(changed).some(([key, text]) => text !== '' && !initialChoices.has(key));
+    if (isKept) draft.set(hasText ? changed : undefined);
   };
   return {
     isUnsent: draft.value !== undefined,
     text: (name, initial = '') => ({ value: values[name] ?? initial, onInput: (value) => change(name, value, true) }),
-    choice: (name, initial = '') => ({
-      value: values[name] ?? initial,
-      onChange: (value) => change(name, value, draft.get() !== undefined),
-    }),
+    choice: (name, initial = '') => {
+      initialChoices.set(name, initial);
+      return { value: values[name] ?? initial, onChange: (value) => change(name, value, draft.get() !== undefined) };
+    },
     release: () => draft.set(undefined),
     discard: () => {
       draft.set(undefined);

@@ -276,6 +276,7 @@ function DecisionDialog({ decision, otherGrants, onInput, onClose }: DecisionDia
           body: typed === '' ? {} : { [input.name]: typed },
         });
       }}
+      hasInput={text !== ''}
       onClose={onClose}
     >
       {describeEffect(decision, otherGrants)} The reason given is{' '}
@@ -305,14 +306,10 @@ export function RequestButton({
   const groups = openGroups ?? latestGroups;
   const draft = useFieldDraft(draftKey);
   if (draft.isUnsent && openGroups === undefined && groups.length > 0) setOpenGroups(groups);
-  const chosen = groups.find(({ name }) => name === draft.choice('group').value) ?? groups[0];
+  const selection = draft.choice('group', groups[0]?.name);
+  const chosen = groups.find(({ name }) => name === selection.value) ?? groups[0];
   if (chosen === undefined) return null;
   const label = isEmergency ? 'Take emergency access' : 'Request access';
-  const open = (): void => {
-    // The input must keep its group if another one becomes the first.
-    draft.choice('group').onChange(chosen.name);
-    setOpenGroups(groups);
-  };
   const close = (): void => {
     draft.discard();
     setOpenGroups(undefined);
@@ -325,11 +322,11 @@ export function RequestButton({
   };
   return (
     <>
-      <button type="button" class={isEmergency ? 'quiet' : undefined} onClick={open}>
+      <button type="button" class={isEmergency ? 'quiet' : undefined} onClick={() => setOpenGroups(groups)}>
         {label}
       </button>
       {openGroups === undefined ? null : (
-        <Dialog title={label} onClose={close}>
+        <Dialog title={label} onClose={close} hasInput={draft.isUnsent}>
           <p class="muted">
             {isEmergency
               ? 'The access starts at once, and an approver reviews it afterwards.'
@@ -345,7 +342,7 @@ export function RequestButton({
               name="group"
               label="Group"
               choices={groups.map(({ name }) => ({ value: name, label: name }))}
-              {...draft.choice('group', chosen.name)}
+              {...selection}
             />
             <TextField
               key={chosen.name}

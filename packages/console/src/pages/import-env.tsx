@@ -95,7 +95,7 @@ export function ImportEnvDialog({ text, onInput, onImport, onClose }: ImportEnvP
     }
   };
   return (
-    <Dialog title="Paste a .env file" onClose={onClose}>
+    <Dialog title="Paste a .env file" onClose={onClose} hasInput={text !== ''}>
       <p>Each variable adds or replaces a field. Nothing is stored until you save.</p>
       <ActionForm
         submitLabel="Import"

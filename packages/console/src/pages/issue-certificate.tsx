@@ -13,18 +13,17 @@ import { buildMountLink } from './mounts/mount-list.tsx';
 import { OnlyCopyDialog } from '../components/only-copy-dialog.tsx';
 import { encodePath } from '../api/request.ts';
 import { formatLocalTime } from '../components/time.tsx';
+import { useFieldDraft } from '../forms/use-field-draft.ts';
 import { useDraft } from '../forms/use-draft.ts';
 import { keepPageOpen } from '../router.ts';
 
 /** The text of each input, by name. */
-type Draft = { readonly [name: string]: string };
-
 const getDraftKey = (mount: string): string => `issue ${mount}`;
 
 /** Opens the dialog, also by itself if it has unsaved input. It renders nothing if the token may not issue. */
 export function IssueCertificateButton(props: { readonly mount: string; readonly onClose?: () => void }): JSX.Element {
   const { mount } = props;
-  const draft = useDraft<Draft>(getDraftKey(mount));
+  const draft = useDraft(getDraftKey(mount));
   const [isOpen, setOpen] = useState(draft.value !== undefined);
   const close = (): void => {
     setOpen(false);
@@ -79,13 +78,8 @@ interface IssueFormProps {
 function IssueForm({ mount, roles, onIssued, onCancel }: IssueFormProps): JSX.Element {
   const { request } = useSession();
   const names = roles.map(({ name }) => name);
-  const draft = useDraft<Draft>(getDraftKey(mount));
-  const set = (name: string, text: string): void => draft.set({ ...draft.get(), [name]: text });
-  const bind = (name: string) => ({
-    name,
-    value: draft.value?.[name] ?? '',
-    onInput: (text: string) => set(name, text),
-  });
+  const draft = useFieldDraft(getDraftKey(mount));
+  const bind = (name: string) => ({ name, ...draft.text(name) });
   const issue = async (field: (name: string) => string): Promise<void> => {
     const entries = ['common_name', 'alt_names', 'ip_sans', 'ttl'].map((name) => [name, field(name).trim()] as const);
     const { data } = await keepPageOpen(
@@ -95,11 +89,11 @@ function IssueForm({ mount, roles, onIssued, onCancel }: IssueFormProps): JSX.El
         body: Object.fromEntries(entries.filter(([, text]) => text !== '')),
       }),
     );
-    draft.set(undefined);
+    draft.discard();
     onIssued(data);
   };
   const cancel = (): void => {
-    draft.set(undefined);
+    draft.discard();
     onCancel();
   };
   return (
@@ -110,12 +104,8 @@ function IssueForm({ mount, roles, onIssued, onCancel }: IssueFormProps): JSX.El
         <SelectField
           name="role"
           label="Role"
-          value={draft.value?.['role'] ?? ''}
-          choices={[...new Set([...names, draft.value?.['role'] ?? []].flat())].map((role) => ({
-            value: role,
-            label: names.includes(role) ? role : `${role} (no longer offered)`,
-          }))}
-          onChange={(role) => set('role', role)}
+          choices={names.map((role) => ({ value: role, label: role }))}
+          {...draft.choice('role', names[0])}
         />
       )}
       {roles.every(({ isConfirmed }) => isConfirmed) ? null : (

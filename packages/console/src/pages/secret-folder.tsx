@@ -7,6 +7,7 @@ import { ActionForm, Dialog, TextField } from '../components/forms.tsx';
 import { ActionButton } from '../components/action.tsx';
 import { EmptyState, NoItems } from '../components/notices.tsx';
 import { QueryResult } from '../components/query-result.tsx';
+import { useFieldDraft } from '../forms/use-field-draft.ts';
 import { navigate, buildLink } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
 import { isComparable } from './environments/find-environments.ts';
@@ -20,22 +21,18 @@ export function SecretFolderPage({ mount, folder }: { readonly mount: KvMount; r
   const [query] = useQuery(`names ${mount.path} ${folder}`, (signal) =>
     listSecretFolder(session, mount, folder, { signal, limit }),
   );
-  const [isCreating, setCreating] = useState(false);
   const title = folder === '' ? mount.path : (folder.split('/').at(-2) ?? folder);
   return (
     <>
       <header class="title">
         <h1 class="mono">{title}/</h1>
         <IfAllowed path={buildKvPolicyPath(mount, 'data', folder)}>
-          <button type="button" onClick={() => setCreating(true)}>
-            New secret
-          </button>
+          <NewSecretButton key={`${mount.path}/${folder}`} mount={mount} folder={folder} />
         </IfAllowed>
       </header>
       <QueryResult query={query} resource="this folder">
         {(listing) => <FolderContents mount={mount} folder={folder} listing={listing} />}
       </QueryResult>
-      {isCreating ? <NewSecret mount={mount} folder={folder} onClose={() => setCreating(false)} /> : null}
     </>
   );
 }
@@ -150,38 +147,43 @@ function Names({
   );
 }
 
-function NewSecret({
-  mount,
-  folder,
-  onClose,
-}: {
-  readonly mount: KvMount;
-  readonly folder: string;
-  readonly onClose: () => void;
-}): JSX.Element {
+/** Asks for a new secret's name. The dialog opens by itself if it has unsaved input. */
+function NewSecretButton({ mount, folder }: Omit<ListingProps, 'listing'>): JSX.Element {
   const { can } = useSession().permissions;
+  const draft = useFieldDraft(`new secret in ${mount.path}/${folder}`);
+  const [isOpen, setOpen] = useState(draft.isUnsent);
+  const close = (): void => {
+    draft.discard();
+    setOpen(false);
+  };
+  const openEditor = async (field: (name: string) => string): Promise<void> => {
+    const name = normalizeName(field('name'));
+    if (!can(buildKvPolicyPath(mount, 'data', folder + name), 'create', 'update'))
+      throw new Error(`You may not write ${mount.path}/${folder}${name}. Choose another name or folder.`);
+    draft.release();
+    navigate(buildLink('secrets', [mount.path, ...`${folder}${name}`.split('/')], { edit: 'new' }));
+  };
   return (
-    <Dialog title="New secret" onClose={onClose}>
-      <ActionForm
-        submitLabel="Continue"
-        onCancel={onClose}
-        onSubmit={async (field) => {
-          const name = normalizeName(field('name'));
-          if (!can(buildKvPolicyPath(mount, 'data', folder + name), 'create', 'update'))
-            throw new Error(`You may not write ${mount.path}/${folder}${name}. Choose another name or folder.`);
-          navigate(buildLink('secrets', [mount.path, ...`${folder}${name}`.split('/')], { edit: 'new' }));
-        }}
-      >
-        <TextField
-          name="name"
-          label={`Name in ${mount.path}/${folder}`}
-          hint="Use slashes to create folders"
-          isMono
-          required
-          autoFocus
-        />
-      </ActionForm>
-    </Dialog>
+    <>
+      <button type="button" onClick={() => setOpen(true)}>
+        New secret
+      </button>
+      {isOpen ? (
+        <Dialog title="New secret" onClose={close} hasInput={draft.isUnsent}>
+          <ActionForm submitLabel="Continue" onCancel={close} onSubmit={openEditor}>
+            <TextField
+              name="name"
+              label={`Name in ${mount.path}/${folder}`}
+              hint="Use slashes to create folders"
+              isMono
+              required
+              autoFocus
+              {...draft.text('name')}
+            />
+          </ActionForm>
+        </Dialog>
+      ) : null}
+    </>
   );
 }
 

@@ -96,7 +96,7 @@ export function AddPersonButton(props: {
         Add a person
       </button>
       {isOpen ? (
-        <Dialog title={`Add a person to ${props.team}`} onClose={close}>
+        <Dialog title={`Add a person to ${props.team}`} onClose={close} hasInput={input.name !== ''}>
           <ActionForm submitLabel="Add" onSubmit={submit} onCancel={close}>
             <TextField
               name="name"

@@ -94,7 +94,8 @@ function TransitForm({
   const offered = operations.filter(({ path }) =>
     mountPaths.some((mount) => permissions.canBelow(`${mount}/${path}/`, 'create', 'update')),
   );
-  const operation = offered.find(({ path }) => path === draft.choice('operation').value) ?? offered[0];
+  const selection = draft.choice('operation', offered[0]?.path);
+  const operation = operations.find(({ path }) => path === selection.value);
   if (operation === undefined) return <EmptyState title="Your policies allow no operation with a transit key" />;
   const base64 = draft.choice('base64');
   const submit = async (field: (name: string) => string): Promise<JSX.Element> => {
@@ -129,15 +130,14 @@ function TransitForm({
             name="key"
             label="Key"
             choices={[...keys.keys()].map((key) => ({ value: key, label: key }))}
-            {...draft.choice('key')}
+            {...draft.choice('key', [...keys.keys()][0])}
           />
         )}
         <SelectField
           name="operation"
           label="Operation"
           choices={offered.map(({ path, label }) => ({ value: path, label }))}
-          {...draft.choice('operation')}
-          value={operation.path}
+          {...selection}
         />
       </div>
       <TextAreaField

@@ -86,8 +86,8 @@ export function UnwrapTool(): JSX.Element {
   const offered = operations.filter(
     ({ value }) => value === 'lookup' || permissions.can(`sys/wrapping/${value}`, 'update'),
   );
-  const selection = draft.choice('operation');
-  const operation = offered.find(({ value }) => value === selection.value)?.value ?? 'lookup';
+  const selection = draft.choice('operation', 'lookup');
+  const operation = selection.value;
   const [result, setResult] = useState<{ readonly operation: string; readonly data: JsonObject }>();
   const submit = async (field: (name: string) => string): Promise<JSX.Element | null> => {
     const body = { token: field('token').trim() };
@@ -112,7 +112,7 @@ export function UnwrapTool(): JSX.Element {
         onAsk={submit}
       >
         <TextField name="token" label="Wrapping token" type="password" isMono required {...draft.text('token')} />
-        <SelectField name="operation" label="Operation" choices={offered} {...selection} value={operation} />
+        <SelectField name="operation" label="Operation" choices={offered} {...selection} />
       </QuestionForm>
       {result === undefined ? null : (
         <OnlyCopyDialog
