@@ -21,6 +21,7 @@ import { SessionPanel } from './components/session-panel.tsx';
 import { navigate, buildLink, type HashRoute, selectNamespace, useHashRoute, useReloadCount } from './router.ts';
 import { useWarnings, WarningContext } from './api/use-warnings.ts';
 import { ServerWarnings } from './components/server-warnings.tsx';
+import { PageError, PageErrorContext } from './components/action-errors.tsx';
 import { UnfinishedInput } from './components/unfinished-input.tsx';
 
 const pollIntervalMs = 3_000;
@@ -87,11 +88,13 @@ function Frame({ isWaiting, onTokenRenewed, route, access, isNamespaceMissing }:
   const routeKey = [namespace, route.section, ...route.parts].join('/');
   // Only a narrow window hides the menu.
   const [isMenuOpen, setMenuOpen] = useState(false);
+  const [pageError, setPageError] = useState('');
   // Move focus after navigation, so that screen readers announce the new page.
   useLayoutEffect(() => {
     heading.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
     setMenuOpen(false);
+    setPageError('');
   }, [routeKey]);
   const renderPage = (): JSX.Element | null => {
     if (isNamespaceMissing) return <MissingNamespacePage />;
@@ -131,7 +134,8 @@ function Frame({ isWaiting, onTokenRenewed, route, access, isNamespaceMissing }:
           </p>
         ) : null}
         <ServerWarnings />
-        {renderPage()}
+        <PageError text={pageError} />
+        <PageErrorContext.Provider value={setPageError}>{renderPage()}</PageErrorContext.Provider>
       </main>
     </div>
   );

@@ -2,6 +2,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import { useContext, useRef, useState } from 'preact/hooks';
 import { toApiError } from '../api/use-query.ts';
 import { WarningContext } from '../api/use-warnings.ts';
+import { useErrorFallback } from './action-errors.tsx';
 import { ErrorMessage } from './notices.tsx';
 
 interface ActionButtonProps {
@@ -47,6 +48,7 @@ interface Action {
 export function useAction(): Action {
   const { clear } = useContext(WarningContext);
   const [errorMessage, setErrorMessage] = useState('');
+  const setFallback = useErrorFallback();
   const [isBusy, setBusy] = useState(false);
   // A second click can arrive before the button is rendered as disabled.
   const isRunning = useRef(false);
@@ -55,11 +57,14 @@ export function useAction(): Action {
     isRunning.current = true;
     setBusy(true);
     setErrorMessage('');
+    setFallback('');
     clear('changes');
     try {
       await act();
     } catch (error) {
-      setErrorMessage(toApiError(error).message);
+      const { message } = toApiError(error);
+      setErrorMessage(message);
+      setFallback(message);
     }
     isRunning.current = false;
     setBusy(false);
