@@ -56,7 +56,10 @@ async function readMountLimit({ request, mounts, permissions }: Session, path: s
 export function describeLowerMountLimit(stored: JsonObject, changes: JsonObject): string | undefined {
   if (!('max_versions' in changes)) return undefined;
   const limit = asNumber(changes['max_versions']);
-  if (limit >= (asNumber(stored['max_versions']) || retainedVersionsDefault)) return undefined;
+  const storedLimit = asNumber(stored['max_versions']);
+  // Without a mount's limit, a secret's own one applies, which may be as low as 1.
+  const isLower = limit === 0 ? storedLimit > 1 : limit < (storedLimit || retainedVersionsDefault);
+  if (!isLower) return undefined;
   const kept =
     limit === 0
       ? `the versions that its own limit allows, or ${retainedVersionsDefault} if it has none`
