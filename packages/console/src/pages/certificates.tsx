@@ -121,6 +121,9 @@ function Inventory({ mount }: { readonly mount: string }): JSX.Element {
           </span>
         )}
         <IssueCertificateButton mount={mount} onClose={refresh} />
+        <button type="button" class="quiet" onClick={refresh}>
+          Refresh
+        </button>
         <CheckTime query={query} />
       </div>
       <QueryResult query={query} resource="the certificates">

@@ -15,6 +15,7 @@ import { encodePath, type Requester } from '../../api/request.ts';
 import type { Session } from '../../api/session.ts';
 import { formatCount } from '../../components/count.ts';
 import type { Link } from '../../components/navigation.tsx';
+import { formatLocalTime } from '../../components/time.tsx';
 import { buildLink } from '../../router.ts';
 
 export interface Finding {
@@ -98,12 +99,19 @@ export function summarizeFindings(
   details: readonly string[] = [],
 ): Finding {
   const failures = findings.filter(({ level }) => level !== 'ok');
-  const [summary = fallback, ...others] = (failures.length > 0 ? failures : findings).map(({ message }) => message);
+  const [summary = fallback, ...others] = (failures.length > 0 ? failures : findings).map(({ message }) =>
+    localizeTimes(message),
+  );
   return {
     needsAttention: failures.length > 0,
     summary: summary.charAt(0).toUpperCase() + summary.slice(1),
     details: [...others, ...details],
   };
+}
+
+/** The findings are shared with the CLI, and have RFC 3339 times. */
+function localizeTimes(message: string): string {
+  return message.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, (time) => formatLocalTime(Date.parse(time)));
 }
 
 async function checkAuthorities(request: Requester, nowMs: number, session: Session): Promise<Finding> {

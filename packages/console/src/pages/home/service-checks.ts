@@ -50,7 +50,10 @@ async function checkHosts(request: Requester): Promise<Finding> {
   return {
     needsAttention: details.length > 0,
     isIncomplete: isRestricted,
-    summary: hosts.length > 0 ? summary : `No host ${isRestricted ? 'that you may manage' : 'in this namespace'}`,
+    summary:
+      hosts.length > 0
+        ? summary
+        : `No ${listed.length > 0 ? 'enrolled ' : ''}host ${isRestricted ? 'that you may manage' : 'in this namespace'}`,
     details: isRestricted ? [...details, 'Only the hosts that you may manage were checked'] : details,
   };
 }
