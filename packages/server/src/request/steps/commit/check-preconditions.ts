@@ -85,7 +85,7 @@ async function requireAbsent(runtime: Runtime, attempt: Attempt): Promise<readon
       ? await hasReadResult(runtime, request, { ...admitted, call, reads })
       : runtime.trackReads(reads, () => exists(call, admitted.fields as never));
   if (isPresent) {
-    const object = admitted.route.replacesObject === undefined ? `"${request.path}"` : `this name at "${request.path}"`;
+    const object = admitted.route.replacesObject === undefined ? `"${request.path}"` : `an object with this name`;
     const message = `${object} already exists; nothing was changed, choose another name`;
     throw new LockstepError('precondition-unmet', message, { subcode: 'exists' });
   }
