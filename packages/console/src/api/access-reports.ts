@@ -58,7 +58,7 @@ export function canSearchCredentials(permissions: Permissions): boolean {
   return canReadReport(permissions, 'principal') && permissions.can('sys/access/principal', 'sudo');
 }
 
-/** Like {@link mayDeny}, but false for a use that only may be denied, as after most changes of a role. */
+/** Like {@link mayDeny}, but false for a use that only may be denied, as after most changes of an engine's role. */
 export function deniesKnownAccess(request: Requester, change: ProposedChange): Promise<boolean> {
   return readReport(request, 'impact', { changes: [change], limit: 1 }).then(
     ({ impacted, dependents }) =>
@@ -67,10 +67,11 @@ export function deniesKnownAccess(request: Requester, change: ProposedChange): P
   );
 }
 
-/** Reports whether a change needs a confirmation, because its impact check finds something or fails. */
+/** Reports whether a change needs a confirmation, because its impact check finds something, is partial or fails. */
 export function mayDeny(request: Requester, change: ProposedChange): Promise<boolean> {
   return readReport(request, 'impact', { changes: [change], limit: 1 }).then(
-    ({ impacted, dependents, unevaluated }) => impacted.total + dependents.total + unevaluated.length > 0,
+    ({ impacted, dependents, unevaluated, is_restricted: isRestricted }) =>
+      isRestricted || impacted.total + dependents.total + unevaluated.length > 0,
     (error: unknown) => !hasStatus(error, 403),
   );
 }

@@ -1,5 +1,6 @@
+import type { ProposedChange } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
-import { canReadReport, deniesKnownAccess } from '../api/access-reports.ts';
+import { canReadReport, deniesKnownAccess, mayDeny } from '../api/access-reports.ts';
 import { findOwnerKind, readOwner } from '../api/aliases.ts';
 import { asObject, asString, type JsonObject } from '../api/fields.ts';
 import type { ApiResponse } from '../api/request.ts';
@@ -8,11 +9,15 @@ import { type ClusterFileEntry, declareResource } from './cluster-file.ts';
 import type { Draft } from './draft.ts';
 import { type FormValues, GeneratedForm, type SubmittedValues } from './generated-form.tsx';
 import { createResource, editResource, getResourcePath, type ResourceRef, readSeenResource } from './resources.ts';
-import { formatLabel } from './schema.ts';
+import { formatLabel, isPrincipalType } from './schema.ts';
 import { joinStates, type Precondition, type Seen, type SeenState, unknownState } from '../api/precondition.ts';
 import { useImpactConfirmation } from '../reports/use-impact-confirmation.tsx';
 import { describeLowerMountLimit } from './version-limit.ts';
 import { keepPageOpen } from '../router.ts';
+
+const endedLoginsWarning =
+  'Each login that the new settings would refuse ends at once, with its tokens and leases, such as database accounts. ' +
+  "A user's new password ends her earlier logins. Restoring the settings does not restore them.";
 
 export interface SavedResource extends FormValues {
   readonly response: ApiResponse;
@@ -28,6 +33,8 @@ interface ResourceFormProps {
   readonly submitLabel?: string;
   /** Throws to refuse the values before they are sent. */
   readonly validate?: ((changes: JsonObject) => void) | undefined;
+  /** See `EditSource`. */
+  readonly onDiscard?: (latest: Seen<JsonObject>) => void;
   readonly onSaved: (saved: SavedResource) => void;
   readonly onCancel?: () => void;
 }
@@ -76,6 +83,19 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
       );
     return group.state;
   };
+  /** A lost login or policy revokes leases for good, so its possibility suffices. Other changes can be undone. */
+  const confirmDenials = async (change: ProposedChange, changes: JsonObject): Promise<void> => {
+    if (Object.keys(changes).length === 0) return;
+    const mayCheck = canReadReport(permissions, 'impact');
+    if (path.startsWith('auth/')) {
+      // A password also ends the logins that have no recorded use.
+      if ('password' in changes || !mayCheck || (await mayDeny(request, change)))
+        await confirmImpact({ question, change, children: endedLoginsWarning });
+      return;
+    }
+    const needsConfirmation = isPrincipalType(type) || findOwnerKind(path) !== undefined ? mayDeny : deniesKnownAccess;
+    if (mayCheck && (await needsConfirmation(request, change))) await confirmImpact({ question, change });
+  };
   /** Asks the questions that an edit needs. Returns its precondition, with the state that they have shown. */
   const confirmEdit = async (stored: JsonObject, { changes, precondition }: SubmittedValues): Promise<Precondition> => {
     const shown = await confirmAliasMove(stored, changes);
@@ -89,9 +109,7 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
     const fields = Object.fromEntries(
       Object.entries(changes).map(([key, value]) => [key, isSensitive(key) ? null : value]),
     );
-    const change = { operation: 'write', path: `${path}${type.editSuffix}`, fields } as const;
-    if (canReadReport(permissions, 'impact') && (await deniesKnownAccess(request, change)))
-      await confirmImpact({ question, change });
+    await confirmDenials({ operation: 'write', path: `${path}${type.editSuffix}`, fields }, changes);
     return precondition === 'create' || 'exempt' in precondition ? precondition : joinStates(precondition, shown);
   };
   const edit = async (stored: JsonObject, values: SubmittedValues): Promise<ApiResponse> => {
@@ -120,7 +138,7 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
       <GeneratedForm
         form={seen === undefined ? type.createForm : type.editForm}
         draftKey={seen === undefined && type.isCollection ? `new ${path} ${JSON.stringify(props.presets)}` : path}
-        source={seen && { seen, read }}
+        source={seen && { seen, read, onDiscard: props.onDiscard }}
         readCreated={
           type.isCollection || type.editForm.update === 'none' ? undefined : () => readSeenResource(request, resource)
         }

@@ -1,6 +1,14 @@
 // Reads and writes the resources that schema.ts discovers.
 import { asObject, asObjectArray, asString, asStringArray, type JsonObject } from '../api/fields.ts';
-import { type ApiResponse, encodePath, hasStatus, isAlreadyCreated, type Requester, ApiError } from '../api/request.ts';
+import {
+  type ApiResponse,
+  encodePath,
+  hasStatus,
+  isAlreadyCreated,
+  parseResponse,
+  type Requester,
+  ApiError,
+} from '../api/request.ts';
 import { buildEditBody } from './draft.ts';
 import { readRouteTemplate, type ResourceType } from './schema.ts';
 import { type Precondition, type Seen, unknownState } from '../api/precondition.ts';
@@ -66,9 +74,12 @@ export async function createResource(
     if (hasSlash && template === undefined && (hasStatus(error, 404) || hasStatus(error, 405)))
       throw new Error(slashMessage, { cause: error });
     if (isAlreadyCreated(error) && !type.isCollection && type.editForm.update === 'none')
-      throw new Error(`Not saved: ${path} has been created in the meantime. Reload the page to see it.`, {
-        cause: error,
-      });
+      throw new Error(
+        `Not saved: ${path} has been created in the meantime. Select Cancel and open it again to see it.`,
+        {
+          cause: error,
+        },
+      );
     if (!hasStatus(error, 400) || type.createPath !== undefined) throw error;
     // The server refuses any precondition on a path whose read has no state, such as a plugin's.
     const found = await request(encodePath(path)).catch((cause: unknown) =>
@@ -96,12 +107,22 @@ export async function editResource(
 /** Lists the names of the entries that deleting a resource also deletes, such as the issuers of an SSH CA. */
 export async function readDeletedEntries(
   request: Requester,
-  { mount, deletedList }: ResourceType,
+  { type: { mount, deletedList }, name }: ResourceRef,
   signal: AbortSignal,
 ): Promise<Seen<readonly string[]>> {
   if (deletedList === '') return { value: [], state: unknownState };
-  const { data, state } = await request(encodePath(`${mount}/${deletedList}`), { query: { list: 'true' }, signal });
-  const getName = (key: string): string => asString(asObject(asObject(data['key_info'])[key])['issuer_name']) || key;
+  const path = `${mount}/${deletedList.replace('{name}', () => name)}`;
+  const { data, state } = await request(encodePath(path), { query: { list: 'true' }, signal }).catch(
+    (error: unknown) => {
+      // As in Vault, an empty list is a 404.
+      if (error instanceof ApiError && error.status === 404) return { ...parseResponse({}), state: error.state };
+      throw error;
+    },
+  );
+  const getName = (key: string): string => {
+    const info = asObject(asObject(data['key_info'])[key]);
+    return formatLoginNames({ info }) || asString(info['name'] ?? info['issuer_name']) || key;
+  };
   return { value: asStringArray(data['keys']).map(getName).toSorted(), state };
 }
 
@@ -113,7 +134,7 @@ export interface ListEntry {
 }
 
 /** Returns the login names of a listed entity, such as `ada at userpass/`. Other entries have none. */
-export function formatLoginNames({ info }: ListEntry): string {
+export function formatLoginNames({ info }: Pick<ListEntry, 'info'>): string {
   const format = ({ name, mount_path: mount }: JsonObject): string =>
     `${asString(name)} at ${asString(mount).replace(/^auth\//, '')}`;
   return asObjectArray(info['aliases']).map(format).join(', ');

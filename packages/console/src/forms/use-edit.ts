@@ -1,12 +1,15 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Seen, SeenState } from '../api/precondition.ts';
 import { isAlreadyCreated, isStale, hasStatus } from '../api/request.ts';
+import type { QueryState } from '../api/use-query.ts';
 import { formatDraft, useDraft } from './use-draft.ts';
 
 /** A stored object as the page showed it, and the means to read it again. */
 export interface EditSource<Stored> {
   readonly seen: Seen<Stored>;
   readonly read: () => Promise<Seen<Stored>>;
+  /** Receives the state that the form shows once its input is discarded. See {@link useShownState}. */
+  readonly onDiscard?: ((latest: Seen<Stored>) => void) | undefined;
 }
 
 export interface Merged<Input> {
@@ -140,7 +143,21 @@ export function useEdit<Stored, Input>(options: EditOptions<Stored, Input>): Edi
     isDirty: draft.value !== undefined,
     conflict,
     update: (change) => draft.set({ ...getPending(), input: change(getPending().input) }),
-    discard: () => draft.set(undefined),
+    discard: () => {
+      draft.set(undefined);
+      if (conflict !== undefined) options.onDiscard?.(opened);
+    },
     save,
   };
+}
+
+/** Returns a page's query with the newer state that its form shows, so that the page's buttons name that state. */
+export function useShownState<T>(query: QueryState<T>): readonly [QueryState<T>, (latest: T) => void] {
+  const [newer, setNewer] = useState<{ readonly replaced: T; readonly latest: T }>();
+  if (query.kind !== 'loaded') return [query, () => undefined];
+  const isReplaced = newer !== undefined && newer.replaced === query.value;
+  return [
+    isReplaced ? { ...query, value: newer.latest } : query,
+    (latest) => setNewer({ replaced: query.value, latest }),
+  ];
 }

@@ -12,13 +12,13 @@ import { ConfirmButton } from '../components/confirm-button.tsx';
 import { Breadcrumbs } from '../components/navigation.tsx';
 import { QueryResult } from '../components/query-result.tsx';
 import { ObjectTabs } from './inventory/object-tabs.tsx';
-import { DerivedNotice } from './services/derived-notice.tsx';
+import { DerivedNotice, useDerivation } from './services/derived-notice.tsx';
 import { TeamDerivedNotice, useDerivingTeam } from './teams/notices.tsx';
 import { type Seen, unknownState } from '../api/precondition.ts';
 import { useImpactConfirmation } from '../reports/use-impact-confirmation.tsx';
 import { EditStatus } from '../forms/edit-status.tsx';
 import { useDiscardDrafts } from '../forms/use-draft.ts';
-import { useEdit } from '../forms/use-edit.ts';
+import { useEdit, useShownState } from '../forms/use-edit.ts';
 import { findLineChange, mergePolicy } from '../forms/merge-policy.ts';
 import { Holders } from '../reports/holders.tsx';
 
@@ -26,26 +26,26 @@ const policyTemplate = 'path "secret/data/team/*" {\n  capabilities = ["read"]\n
 
 /** Page that edits a policy, or creates one if `name` is empty. */
 export function PolicyPage({ name }: { readonly name: string }): JSX.Element {
-  const policy = usePolicy(name);
+  const [policy, onDiscard] = usePolicy(name);
   return (
     <>
       <PolicyHeader name={name} policy={policy} current="edit" />
       <QueryResult query={policy} resource="this policy">
-        {(seen) => <PolicyEditor name={name} seen={seen} />}
+        {(seen) => <PolicyEditor name={name} seen={seen} onDiscard={onDiscard} />}
       </QueryResult>
     </>
   );
 }
 
-/** Reads a policy, or the template for a new one if `name` is empty. */
-export function usePolicy(name: string): QueryState<Seen<JsonObject>> {
+/** Reads a policy, or the template for a new one if `name` is empty. For the result, see `useShownState`. */
+export function usePolicy(name: string): readonly [QueryState<Seen<JsonObject>>, (latest: Seen<JsonObject>) => void] {
   const { request } = useSession();
   const [policy] = useQuery(name, async (signal) =>
     name === ''
       ? { value: { policy: policyTemplate }, state: unknownState }
       : await readSeen(request, encodePath(`sys/policies/acl/${name}`), signal),
   );
-  return policy;
+  return useShownState(policy);
 }
 
 interface PolicyHeaderProps {
@@ -58,9 +58,11 @@ export function PolicyHeader({ name, policy, current }: PolicyHeaderProps): JSX.
   const { request, permissions } = useSession();
   const path = `sys/policies/acl/${name}`;
   const team = useDerivingTeam(path);
+  const derivation = useDerivation(path);
   const discardDrafts = useDiscardDrafts();
   const isMissing = policy.kind === 'failed' && policy.error.status === 404;
-  const isDeletable = !['', 'default', 'root'].includes(name) && team === undefined && permissions.can(path, 'delete');
+  const isDeletable =
+    !['', 'default', 'root'].includes(name) && (team ?? derivation) === undefined && permissions.can(path, 'delete');
   return (
     <>
       <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current={name || 'New policy'} />
@@ -84,7 +86,7 @@ export function PolicyHeader({ name, policy, current }: PolicyHeaderProps): JSX.
           </ConfirmButton>
         )}
       </header>
-      <DerivedNotice path={path} />
+      <DerivedNotice derivation={derivation} />
       <TeamDerivedNotice team={team} />
       {name === '' ? null : (
         <ObjectTabs path={path} editLink={buildLink('access', ['policy', name])} current={current} />
@@ -98,14 +100,16 @@ interface PolicyEditorProps {
   readonly seen: Seen<JsonObject>;
   /** The text to start from, instead of the stored one. */
   readonly proposal?: string;
+  readonly onDiscard: (latest: Seen<JsonObject>) => void;
 }
 
-export function PolicyEditor({ name, seen, proposal }: PolicyEditorProps): JSX.Element {
+export function PolicyEditor({ name, seen, proposal, onDiscard }: PolicyEditorProps): JSX.Element {
   const { request, permissions } = useSession();
   const storedPath = `sys/policies/acl/${name}`;
   const edit = useEdit({
     draftKey: proposal === undefined ? storedPath : `tighten ${storedPath}`,
     seen,
+    onDiscard,
     read: async () =>
       name === ''
         ? seen
@@ -125,7 +129,8 @@ export function PolicyEditor({ name, seen, proposal }: PolicyEditorProps): JSX.E
   });
   const [confirmImpact, impactDialog] = useImpactConfirmation();
   const team = useDerivingTeam(storedPath);
-  if (team !== undefined)
+  const derivation = useDerivation(storedPath);
+  if (team !== undefined || derivation !== undefined)
     return (
       <pre class="code">
         <HighlightedPolicy text={getRules(seen.value)} />

@@ -39,10 +39,26 @@ function formatRange(start: string, end: string): string {
   return `${formatLocalTime(Date.parse(start))} to ${formatLocalTime(Date.parse(end))}`;
 }
 
-const periods = { '30d': '30 days', '90d': '90 days', '365d': 'One year', '': 'Whole record' };
+const dayMs = 86_400_000;
+const periods = [
+  { since: '30d', days: 30, name: '30 days' },
+  { since: '90d', days: 90, name: '90 days' },
+  { since: '365d', days: 365, name: 'One year' },
+  { since: '', days: 0, name: 'Whole record' },
+];
+
+interface PeriodTabsProps {
+  readonly href: string;
+  readonly since: string;
+  /** Omits the periods that are longer than this record, for a report that refuses them. */
+  readonly within?: Report['evidence'];
+}
 
 /** Selects the query parameter `since` of the page at `href`. */
-export function PeriodTabs({ href, since }: { readonly href: string; readonly since: string }): JSX.Element {
-  const links = Object.entries(periods).map(([value, name]) => ({ name, href: `${href}?since=${value}` }));
+export function PeriodTabs({ href, since, within }: PeriodTabsProps): JSX.Element {
+  const recordMs = within === undefined ? Infinity : Date.parse(within.period_end) - Date.parse(within.record_start);
+  const links = periods
+    .filter(({ days }) => days * dayMs <= recordMs)
+    .map((period) => ({ name: period.name, href: `${href}?since=${period.since}` }));
   return <Tabs label="Period" links={links} current={`${href}?since=${since}`} />;
 }

@@ -19,15 +19,12 @@ const columns: Columns<TightenedRule> = {
 
 /** Page that proposes a policy without its unused grants. An empty `since` selects the whole record. */
 export function TightenPage({ name, since }: { readonly name: string; readonly since: string }): JSX.Element {
-  const policy = usePolicy(name);
+  const [policy, onDiscard] = usePolicy(name);
   return (
     <>
       <PolicyHeader name={name} policy={policy} current="tighten" />
-      <header class="title">
-        <h2>The smallest policy for the recorded uses</h2>
-        <PeriodTabs href={buildLink('access', ['tighten', name])} since={since} />
-      </header>
-      {policy.kind === 'loading' ? null : <Proposal name={name} since={since} policy={policy} />}
+      <h2>The smallest policy for the recorded uses</h2>
+      {policy.kind === 'loading' ? null : <Proposal name={name} since={since} policy={policy} onDiscard={onDiscard} />}
     </>
   );
 }
@@ -37,14 +34,16 @@ interface ProposalProps {
   readonly since: string;
   /** It is read before the report, so that its state is never newer than the rules of the proposal. */
   readonly policy: QueryState<Seen<JsonObject>>;
+  readonly onDiscard: (latest: Seen<JsonObject>) => void;
 }
 
-function Proposal({ name, since, policy }: ProposalProps): JSX.Element {
+function Proposal({ name, since, policy, onDiscard }: ProposalProps): JSX.Element {
   const query = useReport('tighten', { policy: name, ...(since === '' ? {} : { since }) });
   return (
     <QueryResult query={query} resource="the tightened policy">
       {({ report, select }) => (
         <>
+          <PeriodTabs href={buildLink('access', ['tighten', name])} since={since} within={report.evidence} />
           <p>
             The record has {formatCount(report.caller_count, 'caller')} with this policy.{' '}
             {report.is_changed ? 'Nothing changes until you save the text below.' : 'No grant can be removed.'}
@@ -53,7 +52,7 @@ function Proposal({ name, since, policy }: ProposalProps): JSX.Element {
           <PagedTable title="Current rules" source={select(({ rules }) => rules)} columns={columns} />
           {report.is_changed ? (
             <QueryResult query={policy} resource="this policy">
-              {(seen) => <PolicyEditor name={name} seen={seen} proposal={report.policy} />}
+              {(seen) => <PolicyEditor name={name} seen={seen} proposal={report.policy} onDiscard={onDiscard} />}
             </QueryResult>
           ) : null}
         </>

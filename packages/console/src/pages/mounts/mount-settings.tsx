@@ -1,5 +1,6 @@
 import type { ProposedChange } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
+import { LeaseHolders } from '../../reports/lease-holders.tsx';
 import { canReadReport, mayDeny } from '../../api/access-reports.ts';
 import { buildEnableBody, getMountSystemPath, type Mount, readMountForm, listManagedMounts } from '../../api/mounts.ts';
 import { useSession } from '../../api/session.ts';
@@ -117,6 +118,7 @@ function DisableButton({
     >
       This deletes all of its data and revokes its {mountClass === 'auth' ? 'tokens' : 'leases'}. It cannot be undone.
       {ownLogin.warning}
+      <LeaseHolders prefixes={[`${path}/`]} />
     </ConfirmButton>
   );
 }

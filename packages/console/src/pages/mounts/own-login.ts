@@ -8,6 +8,8 @@ interface OwnLoginEffect {
   readonly warning: string;
   /** Call it after the deletion. If that has ended the session, the login page then says why. */
   readonly onDeleted: () => Promise<void>;
+  /** The same, after a save. */
+  readonly onSaved: () => Promise<void>;
 }
 
 /** Tells whether deleting a mount, or an object of it, ends the session. `path` is the API path of what is deleted. */
@@ -22,12 +24,16 @@ export function useOwnLoginEffect(mount: Mount | undefined, path: string): OwnLo
     : tokenPath.replace(/\/login\/([^/]+)$/, '/users/$1') === path;
   // A child token, such as that of `lockstep console`, has its creator's entity but does not name its login.
   const isChildOfLogin = tokenPath.startsWith('auth/token/create') && asString(self['entity_id']) !== '';
-  const onDeleted = async (): Promise<void> => {
+  const explainEnd = async (verb: string): Promise<void> => {
     if (!isOwn && !isChildOfLogin) return;
-    // The deletion has succeeded, so a failed lookup is no error of it.
+    // The change has succeeded, so a failed lookup is no error of it.
     const token = await lookUpOwnToken(credentials).catch(() => self);
-    if (token === undefined) end(`Your session has ended, because you removed ${path}.`);
+    if (token === undefined) end(`Your session has ended, because you ${verb} ${path}.`);
   };
-  if (isOwn) return { warning: ' Your own login depends on it, so your session ends.', onDeleted };
-  return { warning: isChildOfLogin ? " If your token's creator logged in with it, your session ends." : '', onDeleted };
+  const callbacks = { onDeleted: () => explainEnd('removed'), onSaved: () => explainEnd('changed') };
+  if (isOwn) return { warning: ' Your own login depends on it, so your session ends.', ...callbacks };
+  return {
+    warning: isChildOfLogin ? " If your token's creator logged in with it, your session ends." : '',
+    ...callbacks,
+  };
 }

@@ -1,6 +1,5 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { findOwnerKind } from '../../api/aliases.ts';
 import { asObject, asObjectArray, asString, type JsonObject } from '../../api/fields.ts';
 import type { Mount } from '../../api/mounts.ts';
 import { ApiError, type ApiResponse, encodePath } from '../../api/request.ts';
@@ -14,11 +13,12 @@ import { ResponseFields } from '../../components/response-fields.tsx';
 import { ResourceForm } from '../../forms/resource-form.tsx';
 import { getResourcePath, readDeletedEntries, type ResourceRef, readSeenResource } from '../../forms/resources.ts';
 import { capitalize, isPrincipalType } from '../../forms/schema.ts';
-import { Holders } from '../../reports/holders.tsx';
 import { keepPageOpen, navigate } from '../../router.ts';
 import { ObjectTabs } from '../inventory/object-tabs.tsx';
-import { DerivedNotice } from '../services/derived-notice.tsx';
-import { AliasHolder } from './alias-holder.tsx';
+import { DerivedNotice, useDerivation } from '../services/derived-notice.tsx';
+import { ResourceHolders } from './resource-holders.tsx';
+import { formatNames } from '../../components/count.ts';
+import { useShownState } from '../../forms/use-edit.ts';
 import { useDiscardDrafts } from '../../forms/use-draft.ts';
 import { useOwnLoginEffect } from './own-login.ts';
 import { ResourceStatus } from './resource-status.tsx';
@@ -47,15 +47,18 @@ export function ResourcePage({ mount, resource, links, backLink }: ResourcePageP
     return found;
   });
   const [saved, setSaved] = useState<ApiResponse>();
-  const seen = stored.kind === 'loaded' ? stored.value : undefined;
+  const [shown, onDiscard] = useShownState(stored);
+  const seen = shown.kind === 'loaded' ? shown.value : undefined;
   const values = seen?.value;
   const title = isNew ? `New ${type.noun}` : asString(values?.['name']) || name || capitalize(type.noun);
   const team = useDerivingTeam(getResourcePath(resource));
+  const derivation = useDerivation(getResourcePath(resource));
+  const ownLogin = useOwnLoginEffect(mount, getResourcePath(resource));
   const goBack = (): void => navigate(backLink);
   const onSaved = (response: ApiResponse): void => {
     const hasSecret = values === undefined && type.returnsOnlyCopy && Object.keys(response.data).length > 0;
     if (hasSecret) setSaved(response);
-    else goBack();
+    else void ownLogin.onSaved().then(goBack);
   };
   return (
     <>
@@ -63,10 +66,18 @@ export function ResourcePage({ mount, resource, links, backLink }: ResourcePageP
       <header class="title">
         <h1 class={name === '' ? undefined : 'mono'}>{title}</h1>
         {seen === undefined || team !== undefined ? null : (
-          <Actions mount={mount} resource={resource} title={title} seen={seen} onChange={refresh} onDeleted={goBack} />
+          <Actions
+            mount={mount}
+            resource={resource}
+            title={title}
+            seen={seen}
+            isDerived={derivation !== undefined}
+            onChange={refresh}
+            onDeleted={goBack}
+          />
         )}
       </header>
-      <DerivedNotice path={getResourcePath(resource)} />
+      <DerivedNotice derivation={derivation} />
       <TeamDerivedNotice team={team} />
       {values !== undefined && isPrincipalType(type) ? (
         <ObjectTabs
@@ -85,7 +96,7 @@ export function ResourcePage({ mount, resource, links, backLink }: ResourcePageP
       {values === undefined ? null : <ResourceStatus resource={resource} stored={values} />}
       <QueryResult query={stored} resource={`this ${type.noun}`}>
         {(found) =>
-          found !== undefined && (type.editForm.update === 'none' || team !== undefined) ? (
+          found !== undefined && (type.editForm.update === 'none' || team !== undefined || derivation !== undefined) ? (
             <ResponseFields data={found.value} isMasked={() => false} />
           ) : (
             <ResourceForm
@@ -93,6 +104,7 @@ export function ResourcePage({ mount, resource, links, backLink }: ResourcePageP
               key={found?.state.tokens.join()}
               seen={found}
               onSaved={({ response }) => onSaved(response)}
+              onDiscard={onDiscard}
               onCancel={goBack}
             />
           )
@@ -123,11 +135,12 @@ function IdentityNotes({ stored }: { readonly stored: JsonObject }): JSX.Element
 interface ActionsProps extends Pick<ResourcePageProps, 'mount' | 'resource'> {
   readonly title: string;
   readonly seen: Seen<JsonObject>;
+  readonly isDerived: boolean;
   readonly onChange: () => void;
   readonly onDeleted: () => void;
 }
 
-function Actions({ mount, resource, title, seen, onChange, onDeleted }: ActionsProps): JSX.Element {
+function Actions({ mount, resource, title, seen, isDerived, onChange, onDeleted }: ActionsProps): JSX.Element {
   const { request, permissions } = useSession();
   const { type, name } = resource;
   const { state, value } = seen;
@@ -165,7 +178,12 @@ function Actions({ mount, resource, title, seen, onChange, onDeleted }: ActionsP
             setResult(
               action.isRotation
                 ? { title: isRotated ? 'Rotated' : title, outcome, response: { ...response, data: {} } }
-                : { title, outcome, response, isRepeatable: action.method === 'GET' && response.leaseId === '' },
+                : {
+                    title: `${action.title} for ${title}`,
+                    outcome,
+                    response,
+                    isRepeatable: action.method === 'GET' && response.leaseId === '',
+                  },
             );
           }}
         >
@@ -191,7 +209,7 @@ function Actions({ mount, resource, title, seen, onChange, onDeleted }: ActionsP
           )}
         </ConfirmButton>
       ))}
-      {type.isDeletable && permissions.can(getResourcePath(resource), 'delete') ? (
+      {type.isDeletable && !isDerived && permissions.can(getResourcePath(resource), 'delete') ? (
         <DeleteButton {...{ mount, resource, title, seen, onDeleted }} />
       ) : null}
       {result === undefined ? null : <ResultDialog {...result} onClose={closeResult} />}
@@ -199,16 +217,22 @@ function Actions({ mount, resource, title, seen, onChange, onDeleted }: ActionsP
   );
 }
 
-function DeleteButton({ mount, resource, title, seen, onDeleted }: Omit<ActionsProps, 'onChange'>): JSX.Element | null {
+function DeleteButton({
+  mount,
+  resource,
+  title,
+  seen,
+  onDeleted,
+}: Omit<ActionsProps, 'onChange' | 'isDerived'>): JSX.Element | null {
   const { request } = useSession();
   const { type, name } = resource;
   const path = getResourcePath(resource);
-  const ownerKind = findOwnerKind(path);
   const discardDrafts = useDiscardDrafts();
   const ownLogin = useOwnLoginEffect(mount, path);
-  const [listed] = useQuery(path, (signal) => readDeletedEntries(request, type, signal));
+  const [listed] = useQuery(path, (signal) => readDeletedEntries(request, resource, signal));
   if (listed.kind === 'loading' && type.deletedList !== '') return null;
   const entries = listed.kind === 'loaded' ? listed.value : { value: [], state: unknownState };
+  const listName = type.deletedList.split('/').at(-1);
   return (
     <ConfirmButton
       label="Delete"
@@ -224,16 +248,10 @@ function DeleteButton({ mount, resource, title, seen, onDeleted }: Omit<ActionsP
     >
       This deletes <code>{path}</code>, and cannot be undone.
       {type.deleteSummary === '' ? null : ` Effect: ${type.deleteSummary}.`}
-      {entries.value.length === 0 ? null : ` It deletes these ${type.deletedList}: ${entries.value.join(', ')}.`}
-      {listed.kind === 'failed' ? ` The ${type.deletedList} could not be listed, so there may be others.` : null}
+      {entries.value.length === 0 ? null : ` It deletes these ${listName}: ${formatNames(entries.value)}.`}
+      {listed.kind === 'failed' ? ` The ${listName} could not be listed, so there may be others.` : null}
       {ownLogin.warning}
-      {path.startsWith('identity/group/') ? (
-        <>
-          {' '}
-          <Holders path={path} />
-        </>
-      ) : null}
-      {ownerKind === undefined ? null : <AliasHolder kind={ownerKind} alias={seen.value} />}
+      <ResourceHolders resource={resource} stored={seen.value} />
     </ConfirmButton>
   );
 }
