@@ -317,3 +317,56 @@ browserTest("links both spellings of an audit row's host to its report", async (
     await page.getByRole('heading', { name: 'host-web1', level: 1 }).waitFor();
   }
 });
+
+browserTest('does not shorten a lease that its holder has renewed since', async ({ page, node: { client: root } }) => {
+  const role = { db_name: 'main', creation_statements: 'CREATE ROLE "{{name}}"', default_ttl: '1h', max_ttl: '24h' };
+  await root.write('database/roles/long', role);
+  const lease = { lease_id: await root.read<string>('database/creds/long', 'lease_id') };
+  await open(page, '#/credentials?below=database/creds/long/');
+  await findButton(page, /^Renew/).waitFor();
+  await root.write('sys/leases/renew', { ...lease, increment: '20h' });
+  const readExpiryMs = async (): Promise<number> =>
+    Date.parse(await root.write<string>('sys/leases/lookup', lease, 'data.expire_time'));
+  const expiryMs = await readExpiryMs();
+  await Promise.all([page.waitForResponse('**/sys/leases/renew'), findButton(page, /^Renew/).click()]);
+  expect(await readExpiryMs()).toBeGreaterThan(expiryMs);
+});
+
+browserTest("asks before a logout drops the session's accounts", async ({ page, node }) => {
+  await node.client.write('database/roles/own', { db_name: 'main', creation_statements: 'CREATE ROLE "{{name}}"' });
+  await open(page, '#/credentials');
+  await findButton(page.getByRole('listitem').filter({ hasText: 'database/own' }), 'Get credentials').click();
+  await page.getByRole('dialog').waitFor();
+  await closeOnlyCopy(page);
+  await page.reload();
+  await findButton(page, 'Log out').click();
+  await page.getByRole('dialog').getByText('database accounts').waitFor();
+  expect(await searchLeases(node, 'creds/own')).toHaveLength(1);
+});
+
+browserTest('names the roles and the holders of accounts before a deletion', async ({ page, node }) => {
+  await node.client.write('database/roles/held', { db_name: 'main', creation_statements: 'CREATE ROLE "{{name}}"' });
+  await node.client.write('auth/userpass/users/sam', { password, token_policies: 'administrator' });
+  const sam = await node.client.obtainToken('auth/userpass/login/sam', { password });
+  await sam.read('database/creds/held');
+  for (const [hash, text] of [
+    ['#/engines/database/config/main', /It is used by .*role held.*leases are held by .*sam/],
+    ['#/engines/database/roles/held', /leases are held by sam\./],
+  ] as const) {
+    await open(page, hash);
+    await page.getByRole('heading', { level: 1, name: hash.slice(-4) }).waitFor();
+    await findButton(page, 'Delete').click();
+    await page.getByRole('dialog').getByText(text).waitFor();
+    await findButton(page.getByRole('dialog'), 'Cancel').click();
+  }
+});
+
+browserTest('offers no change of a derived policy', async ({ page, node }) => {
+  await node.client.write('sys/services/shop-dev-derived', { env_from: ['secret/shop/dev/orders'] });
+  for (const name of ['service%2Fshop-dev-derived', 'hosts-shop-dev']) {
+    await open(page, `#/access/policy/${name}`);
+    await page.getByRole('heading', { level: 1, name: decodeURIComponent(name) }).waitFor();
+    await page.getByText('Only the server can write or delete it').waitFor();
+    await expect.poll(() => findButton(page, /^(Delete|Save)$/).count()).toBe(0);
+  }
+});

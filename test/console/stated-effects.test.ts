@@ -243,3 +243,177 @@ browserTest('does not issue from another role after the chosen one was deleted',
   await findButton(page, 'Return to unfinished input').click();
   expect(await page.getByRole('combobox', { name: 'Role' }).inputValue()).toBe('worker');
 });
+
+browserTest("asks before a user's new password ends her logins", async ({ page, node: { client: root } }) => {
+  await root.write('auth/userpass/users/tom', { password: 'made-up-first', token_policies: 'administrator' });
+  const tom = await root.obtainToken('auth/userpass/login/tom', { password: 'made-up-first' });
+  await open(page, '#/access/method/userpass/users/tom');
+  await page.getByLabel('Password', { exact: true }).fill('made-up-second');
+  await findButton(page, 'Save').click();
+  await findDialog(page).getByText('tokens and leases').waitFor();
+  await findButton(findDialog(page), 'Cancel').click();
+  expect(await tom.status('GET', 'auth/token/lookup-self')).toBe(200);
+});
+
+browserTest("asks before a role's new binding ends its logins", async ({ page, node: { client: root } }) => {
+  await root.write('auth/approle/role/bound', { token_policies: 'administrator' });
+  const machine = await root.obtainToken('auth/approle/login', {
+    role_id: await root.read<string>('auth/approle/role/bound/role-id', 'data.role_id'),
+    secret_id: await root.write<string>('auth/approle/role/bound/secret-id', {}, 'data.secret_id'),
+  });
+  await machine.read('sys/mounts');
+  await open(page, '#/access/method/approle/role/bound');
+  await toggleMoreSettings(page);
+  await page.getByLabel('Role ID', { exact: true }).fill('made-up-role-id');
+  await findButton(page, 'Save').click();
+  await findDialog(page).getByText('tokens and leases').waitFor();
+  expect(await machine.status('GET', 'sys/mounts')).toBe(200);
+});
+
+browserTest("says why the session has ended after the user's own new password", async ({ page, node }) => {
+  onTestFinished(async () => {
+    await node.client.write('auth/userpass/users/ada', { password: 'made-up-password' });
+  });
+  await open(page, '#/access/method/userpass/users/ada');
+  await page.getByLabel('Password', { exact: true }).fill('made-up-other');
+  await findButton(page, 'Save').click();
+  await findButton(findDialog(page), 'Save').click();
+  await page.getByText('because you changed auth/userpass/users/ada').waitFor();
+});
+
+browserTest("names an entity's logins before its deletion", async ({ page, node: { client: root } }) => {
+  const accessor = await root.read<string>('sys/auth/userpass', 'data.accessor');
+  const alias = { name: 'yara', mount_accessor: accessor };
+  const id = await root.write<string>('identity/entity-alias', alias, 'data.canonical_id');
+  await open(page, `#/identity/entity%2Fname/${await root.read<string>(`identity/entity/id/${id}`, 'data.name')}`);
+  await findButton(page, 'Delete').click();
+  await findDialog(page).getByText('yara at userpass/').waitFor();
+});
+
+browserTest('names who has enrolled in an MFA method before its deletion', async ({ page, node: { client: root } }) => {
+  const method = await root.write<string>('identity/mfa/method/totp', { issuer: 'Shop' }, 'data.method_id');
+  const entity = await root.write<string>('identity/entity', { name: 'enrolled-zoe' }, 'data.id');
+  await root.write('identity/mfa/method/totp/admin-generate', { method_id: method, entity_id: entity });
+  await open(page, `#/identity/mfa%2Fmethod%2Ftotp/${method}`);
+  await findButton(page, 'Delete').click();
+  await findDialog(page).getByText('enrolled-zoe').waitFor();
+  await findDialog(page).getByLabel(/^Type/).fill(method);
+  await findButton(findDialog(page), 'Delete').click();
+  await expect.poll(() => root.status('GET', `identity/mfa/method/totp/${method}`)).toBe(404);
+});
+
+for (const selection of ['chosen', 'default'])
+  browserTest(`restores the ${selection} transit key although it is gone`, async ({ page, node: { client: root } }) => {
+    await root.write(`sys/mounts/${selection}`, { type: 'transit' });
+    onTestFinished(async () => {
+      await root.status('DELETE', `sys/mounts/${selection}`);
+    });
+    for (const key of ['k1', 'k2']) await root.write(`${selection}/keys/${key}`, {});
+    const key = selection === 'chosen' ? 'k2' : 'k1';
+    await open(page, '#/tools/transit');
+    if (selection === 'chosen') await page.getByLabel('Key', { exact: true }).selectOption('chosen/k2');
+    await page.getByLabel('Plaintext').fill('text');
+    await open(page, '#/hosts');
+    await page.getByRole('heading', { level: 1, name: 'Hosts' }).waitFor();
+    await root.write(`${selection}/keys/${key}/config`, { deletion_allowed: true });
+    await root.status('DELETE', `${selection}/keys/${key}`);
+    await open(page, '#/tools/transit');
+    expect(await page.getByLabel('Key', { exact: true }).inputValue()).toBe(`${selection}/${key}`);
+    expect(await page.getByRole('main').innerText()).toContain(`${selection}/${key} (no longer offered)`);
+    await findButton(page, 'Encrypt').click();
+    await page.getByRole('alert').waitFor();
+    expect(await root.status('GET', `${selection}/keys/${key}`)).toBe(404);
+  });
+
+browserTest('keeps the error of a button that the refresh removes', async ({ page, node: { client: root } }) => {
+  for (const value of ['one', 'two']) await root.write('kv2/data/destroyed', { data: { value } });
+  await root.write('kv2/delete/destroyed', { versions: [1] });
+  await open(page, '#/secrets/kv2/destroyed');
+  await findButton(page, 'Undelete version 1').waitFor();
+  await root.write('kv2/destroy/destroyed', { versions: [1] });
+  await findButton(page, 'Undelete version 1').click();
+  await findButton(page, 'Undelete version 1').waitFor({ state: 'detached' });
+  await page.getByRole('alert').getByText('Nothing was done').waitFor();
+  await open(page, '#/hosts');
+  await page.getByText('Nothing was done').waitFor({ state: 'detached' });
+});
+
+browserTest(
+  'names the changed fields of a refused deletion, but no value',
+  async ({ page, node: { client: root } }) => {
+    await root.write('sys/mounts/plain', { type: 'kv' });
+    await root.write('plain/app', { same: 'a', keys: [{ name: 'made-up-first' }] });
+    await open(page, '#/secrets/plain/app');
+    await findButton(page, 'Delete permanently').click();
+    await root.write('plain/app', { same: 'a', keys: [{ name: 'made-up-second' }] });
+    await page.getByLabel('Type app to confirm').fill('app');
+    await findButton(findDialog(page), 'Delete permanently').click();
+    const text = await findDialog(page).getByRole('alert').getByText('Nothing was done').innerText();
+    expect(text).toContain('Differences: keys (changed).');
+    expect(text).not.toContain('made-up');
+  },
+);
+
+browserTest('does not warn of a version limit that stays the same', async ({ page }) => {
+  await open(page, '#/engines/kv2/config');
+  await page.getByLabel('Max versions').fill('');
+  const saved = page.waitForRequest((request) => request.method() === 'POST' && request.url().endsWith('/kv2/config'));
+  await findButton(page, 'Save').click();
+  await saved;
+  expect(await findDialog(page).count()).toBe(0);
+});
+
+browserTest('keeps the name of a new secret, and a pasted file after Escape', async ({ page }) => {
+  await open(page, '#/secrets/kv2/');
+  await findButton(page, 'New secret').click();
+  await page.getByLabel('Name in kv2/').fill('typed');
+  await open(page, '#/hosts');
+  await page.getByRole('heading', { level: 1, name: 'Hosts' }).waitFor();
+  await page.goBack();
+  expect(await page.getByLabel('Name in kv2/').inputValue()).toBe('typed');
+  await findButton(page, 'Continue').click();
+  await findButton(page, 'Paste .env').click();
+  expect(await findButton(page, 'Return to unfinished input').count()).toBe(0);
+  await page.getByLabel('Content').fill('A=1');
+  for (let count = 0; count < 3; count++) await page.keyboard.press('Escape');
+  await findDialog(page).getByText('To discard your input').waitFor();
+  expect(await page.getByLabel('Content').inputValue()).toBe('A=1');
+});
+
+browserTest('deletes a policy whose newer rules a conflict has shown', async ({ page, node: { client: root } }) => {
+  const write = (path: string): Promise<unknown> =>
+    root.write('sys/policies/acl/contested', { policy: `path "${path}" { capabilities = ["read"] }` });
+  await write('first');
+  await open(page, '#/access/policy/contested');
+  await page.getByLabel("The policy's rules").fill('path "mine" { capabilities = ["read"] }');
+  await write('theirs');
+  await findButton(page, 'Save').click();
+  await findButton(findDialog(page), 'Save').click();
+  await findButton(page, 'Discard my input').click();
+  await findButton(page, 'Delete').click();
+  await page.getByLabel('Type contested to confirm').fill('contested');
+  await findButton(findDialog(page), 'Delete').click();
+  await expect.poll(() => root.status('GET', 'sys/policies/acl/contested')).toBe(404);
+});
+
+browserTest('offers only the periods that "Tighten" accepts', async ({ page }) => {
+  await open(page, '#/access/tighten/administrator');
+  await page.getByText('The record has').first().waitFor();
+  expect(await page.getByRole('link', { name: 'One year' }).count()).toBe(0);
+});
+
+browserTest('shows the time of the last snapshot in the local format', async ({ page, node }) => {
+  await open(page, '#/cluster');
+  await Promise.all([page.waitForEvent('download'), findButton(page, /snapshot/).click()]);
+  await expect.poll(async () => JSON.stringify(await node.client.read('sys/diagnostics'))).toMatch(/last_snapshot":"/);
+  await open(page, '#/');
+  expect(await page.getByText('A snapshot was saved at').textContent()).not.toMatch(/\dT\d/);
+});
+
+browserTest('refreshes the certificates on request', async ({ page, node }) => {
+  await open(page, '#/certificates/pki');
+  await page.getByText(/^Checked at/).waitFor();
+  await node.client.write('pki/issue/web', { common_name: 'later.example.com', ttl: '1h' });
+  await findButton(page, 'Refresh').click();
+  await page.getByRole('row', { name: 'later.example.com' }).waitFor();
+});
