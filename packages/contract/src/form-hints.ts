@@ -20,8 +20,8 @@ export type FormHints = {
   /** An effect of a creation that cannot be undone. The console asks first. `{FIELD}` stands for a field's value. */
   readonly creationEffect?: string;
   /**
-   * Path of a list, relative to the mount, whose entries a deletion of the resource also deletes. `{name}` stands for the
-   * name of the resource.
+   * Path of a list, relative to the mount, whose entries a deletion of the resource also deletes. `{name}` stands for
+   * the name of the resource.
    */
   readonly deletedList?: string;
   /** True if another route manages the same resources. */

@@ -9,7 +9,7 @@ import { ApiError, hasStatus, isStale, type Requester } from './request.ts';
 /** The names inside these responses' fields are not secret. In a secrets engine, they may be part of a value. */
 const settingsPathPattern = /^(sys|identity|auth)\//;
 
-/** Returns a requester that keeps each read with its state, and adds the differences to the error of a stale request. */
+/** Returns a requester that keeps each read with its state, and adds the differences to a stale request's error. */
 export function explainConflicts(send: Requester): Requester {
   return async (path, options = {}) => {
     const { precondition, query, namespace } = options;

@@ -10,7 +10,7 @@ export const PageErrorContext: Context<(text: string) => void> = createContext<(
 const userEvents = ['click', 'input', 'keydown', 'popstate'];
 
 /**
- * Returns the function that takes the error of this component's latest action, or an empty string when an action starts.
+ * Returns the function that takes the error of this component's latest action, or an empty string at its start.
  * The error moves to the page if the component is gone, or goes before the user does anything else.
  */
 export function useErrorFallback(): (text: string) => void {

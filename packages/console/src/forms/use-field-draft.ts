@@ -11,8 +11,8 @@ export interface FieldDraft {
     initial?: string,
   ) => { readonly value: string; readonly onInput: (value: string) => void };
   /**
-   * Returns the properties of a selection. It is kept with the text, and is no unsaved input by itself. `initial` is kept
-   * too, so that the text does not move to another choice when the default changes.
+   * Returns the properties of a selection. It is kept with the text, and is no unsaved input by itself. `initial` is
+   * kept too, so that the text does not move to another choice when the default changes.
    */
   readonly choice: (
     name: string,
