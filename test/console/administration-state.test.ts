@@ -95,7 +95,8 @@ describe('a stale page', () => {
     await findButton(page, 'Encrypt').click();
     await page.getByText('Nothing was encrypted').waitFor();
     expect((await node.call('GET', 'transit/keys/gone')).status).toBe(404);
-    await page.getByRole('option', { name: 'transit/gone' }).waitFor({ state: 'detached' });
+    await page.getByRole('option', { name: 'transit/gone (no longer offered)' }).waitFor({ state: 'attached' });
+    await page.getByLabel('Key', { exact: true }).selectOption('transit/kept');
     await findButton(page, 'Encrypt').click();
     await page.getByText('vault:v1:').waitFor();
   });
