@@ -9,6 +9,7 @@ import {
   refuseNull,
 } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { Secret } from '@lockstep/contract/secret';
 import { renderQrCodePng } from '@lockstep/otp/barcode';
 import { decodeBase32 } from '@lockstep/otp/base32';
@@ -63,12 +64,14 @@ export function createSecretRoutes(runtime: MfaEngineRuntime): readonly Route<Id
         // A deleted method's secrets remain stored until the entity's next enrollment.
         if (findMfaMethod(runtime.readConfigs(call), input.method_id) === undefined)
           throw new LockstepError('not-found', '');
+        // A precondition may name only so many records, and a method can have more enrollments.
+        const state = ignoreConflicts(call.state, 'the list informs a confirmation, and no decision depends on it');
         const entities = await listRecords(call, mfaSecretsPrefix, input, (id) =>
-          readMfaSecrets(call.state, id).some(({ methodId }) => methodId === input.method_id)
-            ? readEntity(call.state, id)
+          readMfaSecrets(state, id).some(({ methodId }) => methodId === input.method_id)
+            ? readEntity(state, id)
             : undefined,
         );
-        const info = entities.map((entity) => [entity.id, summarizeEntity(call, entity)] as const);
+        const info = entities.map((entity) => [entity.id, summarizeEntity({ ...call, state }, entity)] as const);
         return { reply: { data: { keys: entities.map(({ id }) => id), key_info: Object.fromEntries(info) } } };
       },
     }),
