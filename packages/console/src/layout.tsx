@@ -94,8 +94,8 @@ function Frame({ isWaiting, onTokenRenewed, route, access, isNamespaceMissing }:
     heading.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
     setMenuOpen(false);
-    setPageError('');
   }, [routeKey]);
+  useLayoutEffect(() => setPageError(''), [namespace, location.hash]);
   const renderPage = (): JSX.Element | null => {
     if (isNamespaceMissing) return <MissingNamespacePage />;
     if (!isAvailable(active)) return <RootOnlyPage name={active.name ?? ''} />;

@@ -280,7 +280,7 @@ it('encodes a block of a view again after a scan has failed halfway', async () =
   let isFailing = false;
   const faulty = {
     get: snapshot.get.bind(snapshot),
-    *scanRecords(range) {
+    *scanRecords(range: { prefix: string; afterKey: string }) {
       yield* snapshot.scanRecords(range).take(isFailing ? 3 : Number.POSITIVE_INFINITY);
       if (isFailing) throw new Error('read error');
     },

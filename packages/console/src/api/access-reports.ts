@@ -68,10 +68,10 @@ export function deniesKnownAccess(request: Requester, change: ProposedChange): P
 }
 
 /** Reports whether a change needs a confirmation, because its impact check finds something, is partial or fails. */
-export function mayDeny(request: Requester, change: ProposedChange): Promise<boolean> {
+export function mayDeny(request: Requester, change: ProposedChange, ifForbidden: boolean = false): Promise<boolean> {
   return readReport(request, 'impact', { changes: [change], limit: 1 }).then(
     ({ impacted, dependents, unevaluated, is_restricted: isRestricted }) =>
       isRestricted || impacted.total + dependents.total + unevaluated.length > 0,
-    (error: unknown) => !hasStatus(error, 403),
+    (error: unknown) => ifForbidden || !hasStatus(error, 403),
   );
 }

@@ -8,6 +8,8 @@ import { ApiError, hasStatus, isStale, type Requester } from './request.ts';
 
 /** The names inside these responses' fields are not secret. In a secrets engine, they may be part of a value. */
 const settingsPathPattern = /^(sys|identity|auth)\//;
+/** A longer item of a list, such as a PEM key, is a value rather than a name. */
+const itemNameLengthMax = 100;
 
 /** Returns a requester that keeps each read with its state, and adds the differences to a stale request's error. */
 export function explainConflicts(send: Requester): Requester {
@@ -38,7 +40,7 @@ async function findDifferences(
     return compareEntries(data, latest.data, settingsPathPattern.test(path) || 'list' in query);
   } catch (error) {
     // The refusal is reported even if the read fails.
-    return hasStatus(error, 404) ? [`${decodeURIComponent(path)} (deleted)`] : [];
+    return hasStatus(error, 404) ? [`${decodeURIComponent(path)} (${'list' in query ? 'now empty' : 'deleted'})`] : [];
   }
 }
 
@@ -57,5 +59,5 @@ function compareEntries(before: JsonObject, after: JsonObject, descends: boolean
 function toEntries(value: unknown): JsonObject {
   if (!Array.isArray(value)) return isJsonObject(value) ? value : {};
   const named = value.map((item) => [asString(isJsonObject(item) ? item['name'] : item), item] as const);
-  return Object.fromEntries(named.filter(([name]) => name !== ''));
+  return Object.fromEntries(named.filter(([name]) => name !== '' && name.length <= itemNameLengthMax));
 }

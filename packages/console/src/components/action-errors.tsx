@@ -17,6 +17,7 @@ export function useErrorFallback(): (text: string) => void {
   const showOnPage = useContext(PageErrorContext);
   const unread = useRef('');
   const isRemoved = useRef(false);
+  const startedAt = useRef('');
   useLayoutEffect(() => {
     const listening = new AbortController();
     const markRead = (): void => {
@@ -30,8 +31,10 @@ export function useErrorFallback(): (text: string) => void {
     };
   }, []);
   return (text) => {
-    unread.current = text;
-    if (isRemoved.current || text === '') showOnPage(text);
+    if (text === '') startedAt.current = location.hash;
+    const isElsewhere = startedAt.current !== location.hash;
+    unread.current = isElsewhere ? `It was on another page, ${startedAt.current}. ${text}` : text;
+    if (isRemoved.current || text === '') showOnPage(unread.current);
   };
 }
 

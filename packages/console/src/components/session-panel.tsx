@@ -13,8 +13,8 @@ import { DraftContext } from '../forms/use-draft.ts';
 const inputWarning = 'You have input that is not saved, in this tab or another. It cannot be restored after a logout.';
 // Another tab or program may have used the token, so the page cannot know whether it has leases.
 const revocationWarning =
-  'This revokes your token. The database accounts and other leases that you obtained with it end at once, ' +
-  'as do its child tokens and its pending invitations.';
+  'This revokes your token, its child tokens, its pending invitations and its leases, such as database accounts. ' +
+  'AWS sessions work until they expire.';
 
 /** Shows the user and the token's remaining time, and renews or ends the login. */
 export function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (self: JsonObject) => void }): JSX.Element {

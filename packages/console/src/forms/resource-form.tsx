@@ -89,7 +89,7 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
     const mayCheck = canReadReport(permissions, 'impact');
     if (path.startsWith('auth/')) {
       // A password also ends the logins that have no recorded use.
-      if ('password' in changes || !mayCheck || (await mayDeny(request, change)))
+      if ('password' in changes || !mayCheck || (await mayDeny(request, change, true)))
         await confirmImpact({ question, change, children: endedLoginsWarning });
       return;
     }

@@ -307,8 +307,8 @@ export function RequestButton({
   const draft = useFieldDraft(draftKey);
   if (draft.isUnsent && openGroups === undefined && groups.length > 0) setOpenGroups(groups);
   const selection = draft.choice('group', groups[0]?.name);
-  const chosen = groups.find(({ name }) => name === selection.value) ?? groups[0];
-  if (chosen === undefined) return null;
+  const chosen = groups.find(({ name }) => name === selection.value);
+  if (groups.length === 0) return null;
   const label = isEmergency ? 'Take emergency access' : 'Request access';
   const close = (): void => {
     draft.discard();
@@ -345,11 +345,14 @@ export function RequestButton({
               {...selection}
             />
             <TextField
-              key={chosen.name}
+              key={selection.value}
               name="ttl"
               label="Duration"
-              {...draft.text(`ttl ${chosen.name}`, chosen.max_ttl < 3_600 ? `${chosen.max_ttl}s` : '1h')}
-              hint={`At most ${formatSeconds(chosen.max_ttl)}`}
+              {...draft.text(
+                `ttl ${selection.value}`,
+                chosen !== undefined && chosen.max_ttl < 3_600 ? `${chosen.max_ttl}s` : '1h',
+              )}
+              hint={chosen === undefined ? '' : `At most ${formatSeconds(chosen.max_ttl)}`}
               required
             />
             <TextField name="reason" label="Reason" required {...draft.text('reason')} />

@@ -114,7 +114,7 @@ function NewAccountDialog({ issued, onClose }: { readonly issued: Issued; readon
     >
       <p>
         These credentials cannot be shown again. Copy or download them before you close this dialog. The account ends
-        with your login.
+        with your token.
       </p>
       <IssuedCredentials {...issued} />
     </OnlyCopyDialog>

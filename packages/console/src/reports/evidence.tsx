@@ -51,7 +51,7 @@ interface PeriodTabsProps {
   readonly href: string;
   readonly since: string;
   /** Omits the periods that are longer than this record, for a report that refuses them. */
-  readonly within?: Report['evidence'];
+  readonly within?: Report['evidence'] | undefined;
 }
 
 /** Selects the query parameter `since` of the page at `href`. */

@@ -19,7 +19,17 @@ function ReportedHolders({ path }: { readonly path: string }): JSX.Element {
     return <>{query.error.status === 403 ? notAllowed : `Its holders are unknown: ${query.error.message}`}</>;
   const { members, is_restricted: isRestricted } = query.value.report;
   const scope = isRestricted ? ' Only the holders that you may see were searched.' : '';
-  if (members.total === 0) return <>No holder was found.{scope}</>;
+  // A role's holders are known only from the recorded uses of callers that have an entity.
+  const none = path.startsWith('auth/')
+    ? 'Its holders are unknown, because no use by an entity is recorded.'
+    : 'No holder was found.';
+  if (members.total === 0)
+    return (
+      <>
+        {none}
+        {scope}
+      </>
+    );
   const names = members.items.map(
     ({ principal }) => `${formatKind(principal)} ${principal.login_name ?? principal.name}`,
   );

@@ -7,7 +7,7 @@ import { formatNames } from '../components/count.ts';
 /** The largest page that the server returns. */
 const leasesPerPrefixMax = 1_000;
 
-/** Sentence that names the holders of the leases whose IDs start with one of `prefixes`, if it finds any. */
+/** Sentence that names the holders of the leases whose IDs start with one of `prefixes`. */
 export function LeaseHolders({ prefixes }: { readonly prefixes: readonly string[] }): JSX.Element | null {
   const { request, permissions } = useSession();
   const maySearch = permissions.can('sys/leases/search', 'read');
@@ -20,7 +20,7 @@ export function LeaseHolders({ prefixes }: { readonly prefixes: readonly string[
   if (query.kind === 'loading') return <> Looking up its leases …</>;
   if (query.kind === 'failed') return <> Its leases are unknown: {query.error.message}</>;
   const names = new Set(query.value.flatMap(({ items }) => items.map(({ holder }) => holder.name || 'unknown')));
-  if (names.size === 0) return null;
+  if (names.size === 0) return <> No lease that you may see was found.</>;
   const isPartial = query.value.some(({ nextAfter }) => nextAfter !== undefined);
   return (
     <>

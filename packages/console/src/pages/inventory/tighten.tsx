@@ -39,24 +39,29 @@ interface ProposalProps {
 
 function Proposal({ name, since, policy, onDiscard }: ProposalProps): JSX.Element {
   const query = useReport('tighten', { policy: name, ...(since === '' ? {} : { since }) });
+  const within = query.kind === 'loaded' ? query.value.report.evidence : undefined;
   return (
-    <QueryResult query={query} resource="the tightened policy">
-      {({ report, select }) => (
-        <>
-          <PeriodTabs href={buildLink('access', ['tighten', name])} since={since} within={report.evidence} />
-          <p>
-            The record has {formatCount(report.caller_count, 'caller')} with this policy.{' '}
-            {report.is_changed ? 'Nothing changes until you save the text below.' : 'No grant can be removed.'}
-          </p>
-          <EvidenceNote {...report} />
-          <PagedTable title="Current rules" source={select(({ rules }) => rules)} columns={columns} />
-          {report.is_changed ? (
-            <QueryResult query={policy} resource="this policy">
-              {(seen) => <PolicyEditor name={name} seen={seen} proposal={report.policy} onDiscard={onDiscard} />}
-            </QueryResult>
-          ) : null}
-        </>
+    <>
+      {query.kind === 'loading' ? null : (
+        <PeriodTabs href={buildLink('access', ['tighten', name])} since={since} within={within} />
       )}
-    </QueryResult>
+      <QueryResult query={query} resource="the tightened policy">
+        {({ report, select }) => (
+          <>
+            <p>
+              The record has {formatCount(report.caller_count, 'caller')} with this policy.{' '}
+              {report.is_changed ? 'Nothing changes until you save the text below.' : 'No grant can be removed.'}
+            </p>
+            <EvidenceNote {...report} />
+            <PagedTable title="Current rules" source={select(({ rules }) => rules)} columns={columns} />
+            {report.is_changed ? (
+              <QueryResult query={policy} resource="this policy">
+                {(seen) => <PolicyEditor name={name} seen={seen} proposal={report.policy} onDiscard={onDiscard} />}
+              </QueryResult>
+            ) : null}
+          </>
+        )}
+      </QueryResult>
+    </>
   );
 }

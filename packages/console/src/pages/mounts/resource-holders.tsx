@@ -19,6 +19,8 @@ import { AliasHolder } from './alias-holder.tsx';
 
 /** Each one costs a request. */
 const searchedResourcesMax = 200;
+/** The paths at which an engine's role can issue a lease. */
+const issuingPaths = ['creds', 'sts', 'issue', 'sign'];
 
 interface ResourceHoldersProps {
   readonly resource: ResourceRef;
@@ -59,7 +61,7 @@ function Users({ resource }: { readonly resource: ResourceRef }): JSX.Element {
   const { referrers, isPartial } = query.value;
   const names = referrers.map(({ type, name }) => `the ${type.noun} ${name}`);
   const prefixes = [resource, ...referrers].flatMap(({ type, name }) =>
-    type.path === 'roles' ? [`${type.mount}/creds/${name}/`] : [],
+    type.path === 'roles' ? issuingPaths.map((path) => `${type.mount}/${path}/${name}/`) : [],
   );
   return (
     <>
