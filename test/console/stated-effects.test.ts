@@ -417,3 +417,39 @@ browserTest('refreshes the certificates on request', async ({ page, node }) => {
   await findButton(page, 'Refresh').click();
   await page.getByRole('row', { name: 'later.example.com' }).waitFor();
 });
+
+browserTest('does not say that a token role with a live token has no holder', async ({ page, node }) => {
+  await node.client.write('auth/token/roles/ci', { allowed_policies: 'default' });
+  await node.client.write('auth/token/create/ci', {});
+  await open(page, '#/access/method/token/roles/ci');
+  await findButton(page, 'Delete').click();
+  await findDialog(page).getByText('Its leases are held by').waitFor();
+  expect(await findDialog(page).innerText()).not.toContain('No lease');
+});
+
+browserTest('does not say that a login role without a recorded use has no holder', async ({ page }) => {
+  await open(page, '#/access/method/approle/role/web');
+  await findButton(page, 'Delete').click();
+  await findDialog(page).getByText('Its holders are unknown, because').waitFor();
+  expect(await findDialog(page).innerText()).not.toContain('No holder');
+});
+
+browserTest('offers the periods of "Tighten" after it has refused one', async ({ page }) => {
+  await open(page, '#/access/tighten/administrator?since=365d');
+  await page.getByText('longer than the record').waitFor();
+  expect(await page.getByRole('link', { name: 'Whole record' }).count()).toBe(1);
+});
+
+browserTest('says that an error belongs to the previous page', async ({ page, node: { client: root } }) => {
+  for (const value of ['one', 'two']) await root.write('kv2/data/left', { data: { value } });
+  await root.write('kv2/delete/left', { versions: [1] });
+  await open(page, '#/secrets/kv2/left');
+  const left = Promise.withResolvers<void>();
+  await page.route('**/kv2/undelete/left', (route) => left.promise.then(() => route.continue()));
+  await findButton(page, 'Undelete version 1').click();
+  await root.write('kv2/destroy/left', { versions: [1] });
+  await open(page, '#/hosts');
+  await page.getByRole('heading', { level: 1, name: 'Hosts' }).waitFor();
+  left.resolve();
+  expect(await page.getByRole('alert').innerText()).toContain('It was on another page, #/secrets/kv2/left.');
+});

@@ -19,8 +19,8 @@ import { AliasHolder } from './alias-holder.tsx';
 
 /** Each one costs a request. */
 const searchedResourcesMax = 200;
-/** The paths at which an engine's role can issue a lease. */
-const issuingPaths = ['creds', 'sts', 'issue', 'sign'];
+/** The paths at which a role of an engine, or a token role, can issue a lease. */
+const issuingPaths = ['creds', 'sts', 'issue', 'sign', 'create'];
 
 interface ResourceHoldersProps {
   readonly resource: ResourceRef;
