@@ -238,6 +238,7 @@ browserTest('does not issue from another role after the chosen one was deleted',
   await open(page, '#/certificates/pki');
   await findButton(page, 'Issue').click();
   await page.getByRole('combobox', { name: 'Role' }).selectOption('worker');
+  await page.locator('[name=common_name]').fill('job.test');
   await open(page, '#/tools');
   await node.data('DELETE', 'pki/roles/worker');
   await findButton(page, 'Return to unfinished input').click();
@@ -341,11 +342,11 @@ browserTest('keeps the error of a button that the refresh removes', async ({ pag
 browserTest(
   'names the changed fields of a refused deletion, but no value',
   async ({ page, node: { client: root } }) => {
-    await root.write('sys/mounts/plain', { type: 'kv' });
-    await root.write('plain/app', { same: 'a', keys: [{ name: 'made-up-first' }] });
-    await open(page, '#/secrets/plain/app');
+    await root.write('sys/mounts/compared', { type: 'kv' });
+    await root.write('compared/app', { same: 'a', keys: [{ name: 'made-up-first' }] });
+    await open(page, '#/secrets/compared/app');
     await findButton(page, 'Delete permanently').click();
-    await root.write('plain/app', { same: 'a', keys: [{ name: 'made-up-second' }] });
+    await root.write('compared/app', { same: 'a', keys: [{ name: 'made-up-second' }] });
     await page.getByLabel('Type app to confirm').fill('app');
     await findButton(findDialog(page), 'Delete permanently').click();
     const text = await findDialog(page).getByRole('alert').getByText('Nothing was done').innerText();

@@ -528,11 +528,11 @@ test('"Add a person" asks for what the CLI takes as an option', async () => {
 });
 
 test('"Add a person" names the newer change that refuses it', async () => {
-  const page = await openNewTeam('dock', () => hire(node.client, 'ida', {}, 'dock'));
-  await page.getByRole('button', { name: 'Remove ida' }).waitFor();
+  const page = await openNewTeam('wharf', () => hire(node.client, 'ilse', {}, 'wharf'));
+  await page.getByRole('button', { name: 'Remove ilse' }).waitFor();
   await press(page, 'Add a person');
   await page.getByRole('textbox', { name: 'Name' }).fill('vic');
-  await hire(node.client, 'xia', { lead: true }, 'dock');
+  await hire(node.client, 'xia', { lead: true }, 'wharf');
   await press(page, 'Add');
   await page.getByRole('dialog').getByRole('alert').getByText('people > xia (added)').waitFor();
 });
