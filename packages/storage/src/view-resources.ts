@@ -36,7 +36,7 @@ export class ViewResources {
     return new StorageThread<StateViewCalls>(new URL('./state-view-main.ts', import.meta.url));
   }
 
-  /** Takes back a thread that has encoded `bytes` and closed its view. Keeps it instead of any other, or ends it. */
+  /** Accepts a thread that has encoded `bytes` and closed its view. Keeps it instead of any other, or ends it. */
   returnThread(thread: ViewThread, bytes: number): void {
     const totalBytes = (this.#encodedBytes.get(thread) ?? 0) + viewOverheadBytes + bytes;
     if (totalBytes > viewThreadBytesMax) return this.#stop(thread);
